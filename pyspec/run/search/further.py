@@ -255,9 +255,10 @@ def _describe_model(name: str, report: Report) -> FurtherModelReport:
 
     pass_on_interrupt(report["stopped_by"])
     counts = is_decided(report)
+    is_whole = counts and not report["stopped_by"]
     return {
         "name": name,
-        "evidence": "sampled" if report.get("guided") else "bounded" if report["stopped_by"] or not counts else "exhaustive",
+        "evidence": "sampled" if report.get("guided") else "exhaustive" if is_whole else "bounded",
         "distinct": report["distinct"],
         "report": report if counts else None,
         # A part of the states cannot show that a claim is vacuous.
