@@ -87,6 +87,7 @@ def quoted(name: str | tuple[str, ...]) -> str:
 
 def printable(line: str) -> str:
     """Escape text for one line of a docstring or comment, so that it cannot end it or contain a control character."""
+    line = line.encode(errors="backslashreplace").decode()  # Python compiles no docstring with a lone surrogate
     escaped = (c if c.isprintable() and c != "\\" else c.encode("unicode_escape").decode() for c in line)
     return "".join(escaped).replace('"', "'")
 
