@@ -48,7 +48,7 @@ var holder: Worker? = none
 action take(w: Worker):
     when holder == none
     holder = w
-step kept: holder == none or holder' == holder
+step taken_once: holder == none and holder' != none
 model ci: Worker = 2
 """
 
