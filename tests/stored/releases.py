@@ -1,6 +1,7 @@
 """Clusters whose nodes run an earlier release, which is taken from the git history."""
 
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -8,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from pyspec.base import hash_trie
 from pyspec.runtime.processes import cluster
 from pyspec.runtime.processes.plan import PlanError
 from tests.archives import unpack
@@ -24,6 +26,8 @@ def checkout(release: str, folder: Path, parts: Sequence[str] = ("impl", "pyspec
     if done.returncode:
         pytest.skip(f"the history with {release} is not here: {done.stderr.decode().strip()}")
     unpack(done.stdout, folder)
+    if "impl" in parts:  # early releases import `immutables`, which has no wheel for this Python
+        shutil.copy(hash_trie.__file__, folder / "immutables.py")
     return folder
 
 
