@@ -123,6 +123,9 @@ def test_the_locks_of_redis_py(client: redis.Redis) -> None:
     other = client.lock("lock", timeout=10)
     assert not other.acquire(blocking=False)
     assert lock.extend(10)
+    for seconds in (0, -1000):
+        with pytest.raises(redis.ResponseError, match="a time above 0"):
+            lock.extend(seconds, replace_ttl=True)
     assert 10_000 < client.pttl("lock") <= 20_000
     assert lock.reacquire()
     assert client.pttl("lock") <= 10_000

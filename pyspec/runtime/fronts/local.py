@@ -265,6 +265,8 @@ def resolve(connection: Connection, command: Command) -> Command | Failure:
     if keys < 0 or command[2] != b"%d" % keys or (isinstance(script, scripts.Script) and keys != script.keys):
         return Failure("ERR Number of keys or arguments is not what the script takes")
     if isinstance(script, scripts.Script):
+        if script.text in scripts.SPARING and (command[5] == b"0" or command[5].startswith(b"-")):
+            return Failure("ERR A lock can be extended only by a time above 0")
         made: Command = (b"SCRIPTED", script.body, *command[3:])
     else:
         owner, milliseconds, *_ = (*command[3 + keys :], b"")

@@ -73,12 +73,21 @@ RENEW = (
     """
 )
 
+_EXPIRE = b"redis.call('pexpire', KEYS[1], %s)"
+SPARING = (
+    EXTEND.replace(_EXPIRE % b"newttl", b"if tonumber(newttl) <= 0 then return 1 end " + _EXPIRE % b"newttl"),
+    RENEW.replace(_EXPIRE % b"ARGV[2]", b"if tonumber(ARGV[2]) > 0 then " + _EXPIRE % b"ARGV[2]" + b" end"),
+)
+"""Those of redis-py 8.2. They keep a key that would have no time left, so they equal ours only for a time above 0."""
+
 GUARDED = b'if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call(%s) else return 0 end'
 
 SCRIPTS = (
     Script(b"release", 1, 1, RELEASE),
     Script(b"extend", 1, 3, EXTEND),
     Script(b"renew", 1, 2, RENEW),
+    Script(b"extend", 1, 3, SPARING[0]),
+    Script(b"renew", 1, 2, SPARING[1]),
     Script(b"release", 1, 1, GUARDED % b'"del", KEYS[1]'),
     Script(b"renew", 1, 2, GUARDED % b'"pexpire", KEYS[1], ARGV[2]'),
 )
