@@ -113,7 +113,7 @@ def run_on_a_copy(state: Any, function: Any, n: int) -> tuple[Any, Any]:
     try:
         result = function(changed, n)
         return json.loads(json.dumps([changed, result]))
-    except Exception, SystemExit:  # noqa: BLE001
+    except Exception, SystemExit:  # noqa: BLE001 - whatever a call raises, it must change nothing
         return state, Failure
 
 
