@@ -14,7 +14,9 @@ from multiprocessing import Pipe
 from multiprocessing.connection import Connection
 from typing import Any
 
-Progress = Callable[[str], object]
+from pyspec.base.processes import ChildDied, describe_exit
+
+Progress = Callable[[Any], object]
 #: The caller's import path comes first, since pyspec itself may be found only there.
 _START = (
     "import sys; sys.path[:] = sys.argv[2:]; del sys.argv[2:]; "
@@ -22,14 +24,10 @@ _START = (
 )
 
 
-class ProcessDied(Exception):
-    """The process ended without a result."""
-
-
 def with_fixed_hash[T](work: Callable[[Progress], T], progress: Progress, *, temporary: str, interactive: bool) -> T:
     """Returns or raises what `work` does; it must be picklable, and is called with a function that reports progress.
 
-    `temporary` is the process's folder for temporary files.
+    `temporary` is the process's folder for temporary files. Raises ChildDied.
     What the process prints is discarded. If `interactive`, it goes to standard error, and standard input is inherited.
     """
     here, there = Pipe()
@@ -51,7 +49,7 @@ def with_fixed_hash[T](work: Callable[[Progress], T], progress: Progress, *, tem
             while (message := here.recv())[0] == "progress":
                 progress(message[1])
         except EOFError, ConnectionError:
-            raise ProcessDied(f"exit code {child.wait()}") from None
+            raise ChildDied(describe_exit(child.wait())) from None
         finally:
             child.kill()  # its own workers end with it
     if message[0] == "raised":
@@ -70,7 +68,7 @@ def serve(descriptor: int) -> None:
     try:
         work = caller.recv()
         threading.Thread(target=_end_with_caller, args=(caller,), daemon=True).start()
-        message = ("returned", work(lambda text: caller.send(("progress", text))))
+        message = ("returned", work(lambda news: caller.send(("progress", news))))
     except BaseException as wrong:  # noqa: BLE001 - the caller raises it again
         wrong.add_note(traceback.format_exc())  # pickling drops the traceback
         message = ("raised", wrong)

@@ -135,7 +135,7 @@ def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object
 
     def trace(schedule: Schedule) -> RunRecord:
         # A failure in `finish` has no step whose lines the report would show.
-        return execute_apart(Run(adapter, schedule, Tracer(without_libraries=failure.in_finish)))
+        return execute_apart(Run(adapter, schedule, Tracer(without_libraries=failure.in_finish)).watch_attributes())
 
     run = execute_apart(Run(adapter, trial.schedule))
     determinism.require_repeatable(run)
@@ -159,7 +159,7 @@ def _explained(adapter: Adapter, trial: Trial, on_shrink: Callable[[int], object
 
 def replay(adapter: Adapter, schedule: Schedule) -> Findings:
     """Runs one schedule, once. Raises SpecError."""
-    planned = Run(adapter, schedule, Tracer())
+    planned = Run(adapter, schedule, Tracer()).watch_attributes()
     planned.stops_at_breakpoints = True
     run, totals = execute_apart(planned).check(), Totals()
     totals.add(Trial.of(run))

@@ -61,12 +61,12 @@ class RunIsolation:
         return result
 
     def _repeat_with_journal(self, work: Callable[[], object]) -> Exception | None:
-        with TemporaryFile(buffering=0) as events, TemporaryFile(buffering=0) as stack:
-            self.journal = RunJournal(events, stack)
+        with TemporaryFile(buffering=0) as events, TemporaryFile(buffering=0) as stderr:
+            self.journal = RunJournal(events, stderr)
             try:
                 call_in_fork(work)
             except ChildDied as death:
-                return self.journal.explain(f"the process that ran the program died ({death})")
+                return self.journal.explain(death)
             finally:
                 self.journal = None
         return None
@@ -129,6 +129,8 @@ def _answer(work: Callable[[], object], descriptor: int) -> NoReturn:
         with open(descriptor, "wb") as pipe:
             pipe.write(answer)
         os._exit(0)
+    except BaseException:  # noqa: BLE001 - as for an answer that cannot be pickled; the journal keeps these words
+        os.write(2, traceback.format_exc().encode(errors="replace"))
     finally:
         os._exit(1)
 

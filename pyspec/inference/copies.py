@@ -28,7 +28,7 @@ class ObjectCopy:
     def __eq__(self, other: object) -> bool:
         if type(other) is ObjectCopy:
             return self.kind == other.kind and self.fields == other.fields
-        return self.kind == type(other).__name__ and self.fields == _read_fields(other)
+        return self.kind == type(other).__name__ and self.fields == read_fields(other)
 
     def __hash__(self) -> int:
         return hash(frozenset(item for item in self.fields.values() if type(item) in ATOMS))
@@ -59,7 +59,7 @@ def _find_layout(kind: Any) -> _Layout:
     )
 
 
-def _read_fields(value: Any) -> Mapping[str, Any]:
+def read_fields(value: Any) -> Mapping[str, Any]:
     """The attributes of an object. The content of a container, or a number, is a field without a name."""
     _, is_container, slots = _find_layout(value.__class__)
     if is_container:
@@ -122,7 +122,7 @@ def _copy_fields(value: object, within: tuple[int, ...]) -> dict[str, Any]:
     if id(value) in within:
         return {}
     within = (*within, id(value))
-    return {name: item if type(item) in ATOMS else _copy(item, within) for name, item in _read_fields(value).items()}
+    return {name: item if type(item) in ATOMS else _copy(item, within) for name, item in read_fields(value).items()}
 
 
 def _copy_key(key: Any, within: tuple[int, ...]) -> Any:

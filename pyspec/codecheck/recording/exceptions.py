@@ -13,6 +13,7 @@ from types import FrameType
 from pyspec.base.code_owners import find_owner
 from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
+from pyspec.codecheck.recording.operands import list_operands
 from pyspec.codecheck.recording.tracing import SourceLine, is_program
 from pyspec.sim import ProgramError, Step
 
@@ -209,11 +210,13 @@ def locate_exception(text: str) -> Span | None:
 
 
 def describe(problem: BaseException, text: str) -> tuple[str, ...]:
-    """Returns an exception, and the last frames of its traceback."""
+    """Returns an exception, the last frames of its traceback, and the operands of an assertion."""
     lines = "".join(traceback.format_exception_only(problem)).strip()[:2000].splitlines()
     frames = find_frames(text)
     own = [frame for frame in frames[:-MOST_FRAMES] if is_user_code(frame.file)]
     frames = frames[-MOST_FRAMES:]
     if not any(is_user_code(frame.file) for frame in frames):
         frames = own[-2:] + frames
-    return (*lines, *(f"  {frame.file}:{frame.line} in {frame.function}: {frame.text.strip()}" for frame in frames))
+    places = (f"  {frame.file}:{frame.line} in {frame.function}: {frame.text.strip()}" for frame in frames)
+    operands = list_operands(problem) if isinstance(problem, AssertionError) else ()
+    return (*lines, *places, *(f"    {operand}" for operand in operands))

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import math
+import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from contextlib import AbstractContextManager, nullcontext
@@ -39,6 +41,7 @@ from pyspec.codecheck.recording.tracing import Tracer
 from pyspec.codecheck.recording.unawaited import noting_unawaited
 from pyspec.codecheck.recording.unhandled import ExceptionJudge
 from pyspec.codecheck.recording.views import View, copy_changes, direction
+from pyspec.codecheck.recording.watched import WatchedAttributes
 from pyspec.codecheck.recording.work import WorkDone
 from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.unrun import LineWatch
@@ -46,7 +49,7 @@ from pyspec.inference import Observation
 from pyspec.inference.copies import is_same
 from pyspec.inference.stepper import ENVIRONMENT
 from pyspec.services.clients import separating_clients
-from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step
+from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step, outside
 from pyspec.sim.process import CURRENT
 from pyspec.sim.simulation import STEP_SECONDS
 
@@ -59,6 +62,7 @@ LAST_PERIOD = 600.0  # in seconds; with those before, less than the quarter of a
 MOMENT = 1e-3  # in seconds; less than a request and its reply take
 TRACING_SLOWDOWN = 5
 LONG_WAIT = 5  # in time scales
+LEAST_CUT = 500  # a run is cut only after a multiple of so many steps
 
 
 class Run(RunRecord):
@@ -71,6 +75,9 @@ class Run(RunRecord):
         self.tracer = tracer
         self.line_watch = line_watch
         self.stops_at_breakpoints = False
+        self.cut_after = math.inf  # steps
+        self.deadline = math.inf  # by `time.monotonic()`, when the run is cut too
+        self._watch: WatchedAttributes | None = None
         self.open_calls = OpenCalls()
         self.mocks = MockCarrier(adapter.cls)
         self.transcript.may_reuse = not adapter.isolation.forks  # a fork would leave its idle processes behind
@@ -150,6 +157,12 @@ class Run(RunRecord):
             with separating_clients(self.schedule.form, notes_lines=self.tracer is not None):
                 return self._execute(attach)
 
+    def watch_attributes(self) -> Run:
+        """Fills in `watched`, if the adapter has no view. That is too slow for the runs of a search."""
+        if not self.adapter.has(self.adapter.view_method):
+            self._watch = WatchedAttributes(self.adapter.cls)
+        return self
+
     def _watching_lines(self) -> AbstractContextManager[None]:
         return nullcontext() if self.line_watch is None else self.line_watch.watching()
 
@@ -207,7 +220,8 @@ class Run(RunRecord):
             self.completed_at = self.messages.completed_at
         if self.adapter.checker is not None:
             self._events.complete(self.observations, self.messages.contents if self.messages else WireContents())
-        self.schedule = replace(self.schedule, events=tuple(event for _, event in self.applied))
+        until = min(self.schedule.until, self.steps[-1].time) if self.is_cut else self.schedule.until
+        self.schedule = replace(self.schedule, until=until, events=tuple(event for _, event in self.applied))
         return self
 
     def add(self, delay: float, action: str, *arguments: Any) -> None:
@@ -215,10 +229,10 @@ class Run(RunRecord):
         # No two events share a time, nor does an event share one with the current step. The order of a replay then
         # does not depend on when each was put into the simulator's queue.
         instant = INSTANT * self.schedule.timescale
-        time = self.sim.now + delay + instant
-        while time in self._times:
-            time += instant
-        self._enqueue(Event(time, action, arguments))
+        due = self.sim.now + delay + instant
+        while due in self._times:
+            due += instant
+        self._enqueue(Event(due, action, arguments))
 
     def preempt_from_start(self, share: float) -> None:
         """Turns preemption on before the first step. That becomes an event at time 0 once a thread is started."""
@@ -277,7 +291,7 @@ class Run(RunRecord):
         self._ended, self.on_step = True, None
         self.fault_lengths = measure_faults((event for _, event in self.applied), self.sim.now)
         is_open = any(map(self._exceptions.must_be_read, self.sim.held_errors))
-        if self.failure is None and (self.settles or (is_open and self.waits_for_tasks)):
+        if self.failure is None and not self.is_cut and (self.settles or (is_open and self.waits_for_tasks)):
             self._settle()
         self._read_held_errors()
 
@@ -309,9 +323,9 @@ class Run(RunRecord):
             self.tolerated[problem, place or self.adapter.place] += 1
 
     def _note_ended_workers(self) -> None:
-        for node, time in self.sim.ended_workers.items():
+        for node, ended in self.sim.ended_workers.items():
             self.tolerated[f"the worker of {node} ended", self.adapter.place_of("start")] += 1
-            self._add_reason(f"the worker of {node} ended at {time:.3f} s")
+            self._add_reason(f"the worker of {node} ended at {ended:.3f} s")
 
     def _add_reason(self, line: str) -> None:
         if self.failure is not None:
@@ -368,9 +382,9 @@ class Run(RunRecord):
         expiries = sorted({sim.now + seconds for seconds in self.services.list_leases() if seconds < LAST_PERIOD})
         # A stale value in a cache is a bug although it expires. So `finish` must hold through what the program does,
         # and not just because a key has gone.
-        moments = [(time + offset, offset > 0) for time in expiries for offset in (-MOMENT, MOMENT)]
-        for time, follows_expiry in [*moments, (sim.now + LAST_PERIOD, False)]:
-            self._advance(time)
+        moments = [(expiry + offset, offset > 0) for expiry in expiries for offset in (-MOMENT, MOMENT)]
+        for moment, follows_expiry in [*moments, (sim.now + LAST_PERIOD, False)]:
+            self._advance(moment)
             if self.failure is not None:
                 return
             self.judged["finish"] -= 1
@@ -378,7 +392,7 @@ class Run(RunRecord):
             if self.failure is None and not follows_expiry:
                 self.tolerated[LATE, self.adapter.place_of("finish")] += 1
                 return
-            if self.failure is None or sim.now < time:
+            if self.failure is None or sim.now < moment:
                 break
             self.failure = None
         self.failure = failure
@@ -466,10 +480,18 @@ class Run(RunRecord):
         self._busy += signature is not None
         if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
             self.sim.stop()
+        elif step.index % LEAST_CUT == LEAST_CUT - 1 and not self._ended and self._is_overdue():
+            self.is_cut = True
+            self.settles = False
+            self.sim.stop()
         elif self.on_step is not None:
             self.on_step(step, signature)
         if self.tracer is not None:
             self.tracer.resume()
+
+    def _is_overdue(self) -> bool:
+        with outside():
+            return len(self.steps) >= self.cut_after or time.monotonic() > self.deadline
 
     def _record_service_step(self, step: Step) -> None:
         self.services.record(step)
@@ -487,6 +509,8 @@ class Run(RunRecord):
         view = change = signature = None
         if program is not None and self._view is not None:
             view, change, signature = self._read_view(step, program)
+        if program is not None and self._watch is not None and (changed := self._watch.read_changes(node, program)):
+            self.watched[step.index] = changed
         if signature is None and (step.sent_to or step.kind in ("start", "crash")):
             signature = Signature(self.adapter.roles[node], step.kind, ())
         if step.kind == "crash":

@@ -65,6 +65,8 @@ class RunRecord:
     sent_before_crash: dict[int, int] = field(default_factory=dict)  # the transmissions of each step of that kind
     completed_at: Mapping[int, float] = field(default_factory=dict)  # as in `MessageReader`
     compared_steps: int | None = None  # how many the checker gets, if not all
+    is_cut: bool = False  # it was ended early, to be judged so far. So `finish` was not called
+    watched: dict[int, View] = field(default_factory=dict)  # what some steps changed of `WatchedAttributes`
     failure: Failure | None = None
     outcome: Outcome | None = None
     # With `view_by_key`: for some steps, the new snapshot and the changed variables of each key that they changed.

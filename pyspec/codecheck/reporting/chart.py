@@ -6,6 +6,7 @@ import os
 from collections import defaultdict
 
 from pyspec.codecheck.recording.record import RunRecord
+from pyspec.codecheck.recording.views import View
 from pyspec.codecheck.reporting.excerpts import describe_change, excerpt_message
 from pyspec.codecheck.searching.coverage import actions_taken
 from pyspec.sim import Step
@@ -31,7 +32,8 @@ def message_chart(run: RunRecord, last: int, *, is_blamed: bool = True) -> list[
         if before <= last and event.action != "client":
             rows.append((before - 0.5, event.time, f"[{event}]"))
     for step, signature in zip(run.steps[: last + 1], run.signatures):
-        is_telling = step.index in causes or step.kind == "crash" or (signature and signature.changes)
+        has_changed = bool(signature and signature.changes) or (step.index in run.watched and step.kind != "start")
+        is_telling = step.index in causes or step.kind == "crash" or has_changed
         if is_telling and step.node not in run.adapter.services:
             rows.append((step.index, step.time, step))
     rows += [(step.index, step.time, step) for step in _list_remarks(run, last)]
@@ -96,9 +98,17 @@ def _lanes(nodes: tuple[str, ...], width: int, step: Step | None) -> str:
 def _decode(run: RunRecord, step: Step) -> object:
     """Returns what a step has read, as `view_message` showed it if that showed all of it."""
     arrived = run.observations[step.index].arrived if step.index < len(run.observations) else None
-    if not arrived or None in arrived or run.adapter.has_keys:  # the key is no field of a message
+    if not arrived or None in arrived:
         return step.data
-    return ", ".join(message.describe(without=("from", "to")) for message in arrived if message)
+    return ", ".join(
+        message.describe(without=("from", "to")) + ("" if message.key in (None, ...) else f" for {message.key!r}")
+        for message in arrived
+        if message
+    )
+
+
+def _get_changes(run: RunRecord, step: Step) -> View:
+    return run.changes[step.index] or run.watched.get(step.index, {})
 
 
 def _text(run: RunRecord, step: Step, actions: list[str]) -> list[str]:
@@ -106,8 +116,8 @@ def _text(run: RunRecord, step: Step, actions: list[str]) -> list[str]:
         return [str(step.data)]
     earlier = [other for other in reversed(run.steps[: step.index]) if other.node == step.node]
     effects: list[str] = []
-    for name, value in (run.changes[step.index] or {}).items():
-        changes = (run.changes[other.index] or {} for other in earlier)
+    for name, value in _get_changes(run, step).items():
+        changes = (_get_changes(run, other) for other in earlier)
         effects += describe_change(name, next((change[name] for change in changes if name in change), ...), value)
     what: list[str] = [step.kind]
     if step.kind == "message" and step.sender in run.adapter.services:

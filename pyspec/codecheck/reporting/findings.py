@@ -58,10 +58,10 @@ class Counterexample:
     reason: tuple[str, ...]
     schedule: Schedule
     original_events: int  # before shrinking
-    code: tuple[CodeLine, ...]
-    chart: tuple[str, ...]
-    flaws: tuple[str, ...]  # with any of these declared flaws, the specification allows the run
-    settings: tuple[str, ...]  # and with any of these, such as "LATE_TERMS=True"
+    code: tuple[CodeLine, ...] = ()
+    chart: tuple[str, ...] = ()
+    flaws: tuple[str, ...] = ()  # with any of these declared flaws, the specification allows the run
+    settings: tuple[str, ...] = ()  # and with any of these, such as "LATE_TERMS=True"
     in_finish: bool = False  # then `node`, `time` and `step` are only those of the last step
     # The earlier step of another node that may be the cause, as "n3 at 1.356 s", and the lines that ran in it.
     earlier_step: str | None = None
@@ -84,15 +84,15 @@ class Findings:
     steps: int
     undecided: int
     timescales: tuple[float, ...]
-    faults: tuple[str, ...]  # those that took effect
-    never_taken: tuple[str, ...]  # actions of the specification
-    goals: tuple[str, ...]  # the `reachable` goals that some run reached
-    hidden: tuple[str, ...]  # variables that the views leave out
-    not_evaluated: tuple[str, ...]  # properties of the specification that runs are not checked against
-    warnings: tuple[Diagnostic, ...]
-    counterexample: Counterexample | None
-    scope: VerdictScope
-    fault_counts: dict[str, int]  # how often each of `faults` took effect
+    faults: tuple[str, ...] = ()  # those that took effect
+    never_taken: tuple[str, ...] = ()  # actions of the specification
+    goals: tuple[str, ...] = ()  # the `reachable` goals that some run reached
+    hidden: tuple[str, ...] = ()  # variables that the views leave out
+    not_evaluated: tuple[str, ...] = ()  # properties of the specification that runs are not checked against
+    warnings: tuple[Diagnostic, ...] = ()
+    counterexample: Counterexample | None = None
+    scope: VerdictScope = field(default_factory=VerdictScope)
+    fault_counts: dict[str, int] = field(default_factory=dict)  # how often each of `faults` took effect
     longest_pause: float = 0.0  # in seconds
     # After a search that passed: the declared flaws that it would have found, the others, and the guards of handlers
     # that no message was seen to make false.
@@ -108,6 +108,23 @@ class Findings:
     never_ran: tuple[UnrunLine, ...] = field(default=(), kw_only=True)
     calls_never_returned: int = field(default=0, kw_only=True)
     infers_messages: bool = field(default=False, kw_only=True)  # the specification has some, and none was compared
+    stopped_by: str | None = field(default=None, kw_only=True)  # what ended the search, if it could not conclude
+
+
+def sum_up_so_far(adapter: Adapter, totals: Totals, timescales: tuple[float, ...]) -> Findings:
+    """Returns what is known if a search is stopped now: no pass, and a failure as it was found. It runs nothing."""
+    found = None
+    if (trial := totals.failed) is not None and trial.failure is not None and trial.failed_step is not None:
+        failure = trial.failure
+        node, time, schedule = trial.failed_step
+        where = (node, time, failure.index)
+        found = Counterexample(
+            failure.kind, *where, failure.reason, schedule, len(schedule.events), in_finish=failure.in_finish
+        )
+    verdict: CodeVerdict = "failed" if found else "unknown"
+    return Findings(
+        verdict, adapter.spec, totals.runs, totals.steps, totals.undecided, timescales, counterexample=found
+    )
 
 
 def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Counterexample:

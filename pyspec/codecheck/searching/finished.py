@@ -28,7 +28,7 @@ from pyspec.sim.records import DiskMark
 
 #: The lists with a named tuple for each step. As plain tuples they are pickled several times as fast.
 _ROWS = (("steps", Step), ("signatures", Signature), ("observations", Observation), ("disk_marks", DiskMark))
-_WITH_PROGRAMS_VALUES = ("steps", "signatures", "changes", "key_changes")
+_WITH_PROGRAMS_VALUES = ("steps", "signatures", "changes", "key_changes", "watched")
 
 
 @dataclass(kw_only=True, eq=False, repr=False)

@@ -9,6 +9,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from random import Random
+from typing import NamedTuple
 
 from pyspec.base.source import NOWHERE, Span
 from pyspec.codecheck.adapter import Adapter, prepare
@@ -19,7 +20,7 @@ from pyspec.codecheck.injecting.nemesis import Nemesis
 from pyspec.codecheck.injecting.rare_delays import RareDelays
 from pyspec.codecheck.injecting.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.injecting.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
-from pyspec.codecheck.recording.execution import Run
+from pyspec.codecheck.recording.execution import IDLE_STEPS, LEAST_CUT, Run
 from pyspec.codecheck.recording.record import Failure
 from pyspec.codecheck.recording.requests import ActionCauses
 from pyspec.codecheck.recording.tracing import Tracer
@@ -46,6 +47,10 @@ REPEATED = 50  # the first runs and one in so many are run twice, to detect nond
 CYCLE, EARLY_CYCLES = 8, 6
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
+LENGTHS = (8, 12, 20, 30)  # of a run with mixed faults, in time scales. The first cycle has only the shortest
+#: A long run is judged each time that it has grown so many times, and each run is first judged so many times later than
+#: the one before. An early failure is then reported early, and all of this costs about one run.
+GROWTH = 8
 
 
 @dataclass(frozen=True)
@@ -61,6 +66,15 @@ class Plan:
     #: What injects the faults, and its turn.
     single: tuple[type[SingleFault | Handovers | RareDelays | CommandFaults], int] | None = None
     sought: tuple[Sought, ...] = ()  # the flaws and guards that the search still lacks
+    deadline: float = math.inf  # as in `Run`
+
+
+class FailedStep(NamedTuple):
+    """Where a run failed, and its schedule up to there."""
+
+    node: str
+    time: float
+    schedule: Schedule
 
 
 @dataclass(frozen=True)
@@ -80,6 +94,7 @@ class Trial:
     crashes: dict[Hashable, Event]  # that would test its suspicious sends
     sightings: dict[Sought, float] = field(default_factory=dict)
     demoted: Trial | None = None  # the same run with demotions that the test has not asked for, if that failed
+    failed_step: FailedStep | None = None
 
     @property
     def has_trouble(self) -> bool:
@@ -93,6 +108,10 @@ class Trial:
         if (outcome := run.outcome) is not None:
             reach = replace(reach, leniencies=outcome.leniencies, guesses=outcome.guesses, leaps=dict(outcome.leaps))
             reach.causes = ActionCauses.of(run)
+        failed_step = None
+        if run.failure is not None:
+            step = run.failing_step(run.failure)
+            failed_step = FailedStep(step.node, step.time, run.failing_schedule(run.failure))
         return cls(
             schedule=run.schedule,
             failure=run.failure,
@@ -105,6 +124,7 @@ class Trial:
             tolerated=run.tolerated,
             reach=reach,
             crashes=run.crashes,
+            failed_step=failed_step,
         )
 
 
@@ -192,6 +212,29 @@ def attempt(cls: type, plan: Plan) -> Trial:
 def execute_plan(cls: type, plan: Plan) -> Callable[[], Trial]:
     """Runs the program, and returns a function that checks that run. Both raise SpecError."""
     adapter = prepared(cls)
+    for steps in _list_cuts(adapter, plan):
+        run, read = _execute(adapter, plan, steps)
+        part = read()
+        if not part.is_cut or len(part.steps) < steps:  # it has ended by itself, or at the deadline
+            return functools.partial(_check_run, plan, run, lambda: part)  # noqa: B023 - the loop ends here
+        if part.check(effort=EFFORT).failure is not None:
+            return functools.partial(Trial.of, part)
+    return functools.partial(_check_run, plan, *_execute(adapter, plan, math.inf))
+
+
+def _list_cuts(adapter: Adapter, plan: Plan) -> Iterator[int]:
+    """Yields the numbers of steps after which a run is judged so far. It is then begun again, and goes further.
+
+    An assertion ends a run by itself. Without isolation, a run that begins again would meet what it has left.
+    """
+    if adapter.checker is not None and adapter.isolate and not plan.is_aimed:
+        steps = LEAST_CUT * GROWTH ** min(plan.number, CYCLE)
+        while steps < IDLE_STEPS * adapter.steps:
+            yield steps
+            steps *= GROWTH
+
+
+def _execute(adapter: Adapter, plan: Plan, cut_after: float) -> tuple[Run, Callable[[], FinishedRun]]:
     is_traced = plan.number % TRACED == 1 and adapter.has_lines and not plan.is_aimed
     run = Run(
         adapter,
@@ -199,21 +242,25 @@ def execute_plan(cls: type, plan: Plan) -> Callable[[], Trial]:
         Tracer(without_libraries=True) if is_traced else None,
         _choose_watch(adapter, plan, is_traced),
     )
+    run.cut_after = cut_after
+    run.deadline = plan.deadline
     if plan.single is None:
         mixed = ServiceNemesis if adapter.services else Nemesis
         nemesis = mixed(run, plan.seed, plan.start, plan.budget)
     else:
         kind, turn = plan.single
         nemesis = kind(run, plan.seed, turn)
-    return functools.partial(_check_run, plan, run, execute_unread(run, nemesis.attach))
+    return run, execute_unread(run, nemesis.attach)
 
 
 def _check_run(plan: Plan, run: Run, read: Callable[[], FinishedRun]) -> Trial:
     finished = read()
     add_lines(run.adapter.isolation.lines_run, finished.reach.lines_run)
-    if (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed:
-        determinism.require_repeatable(finished)
     trial = Trial.of(finished.check(effort=EFFORT))
+    is_sampled = (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed
+    has_failed = trial.failure is not None and trial.failure.kind != "unknown"  # it is repeated before it is shrunk
+    if is_sampled and not finished.is_cut and not has_failed:
+        determinism.require_repeatable(finished)
     if trial.has_trouble and trial.reach.effects["demotion"]:
         return _judge_without_demotions(run, trial)
     return replace(trial, sightings=find_sightings(finished, select_sought(plan.sought, plan.number)))
@@ -258,8 +305,8 @@ def search(
 ) -> Totals:
     """Searches until a run fails or `go_on` says no. `start` begins a run, and returns a function that waits for it.
 
-    A run that is not decided when `time.monotonic()` passes the deadline stays undecided. `ahead` says how many of
-    the next runs to begin, which does not affect the result.
+    When `time.monotonic()` passes the deadline, a run is cut, and one that is not decided stays undecided. `ahead` says
+    how many of the next runs to begin, which does not affect the result.
     """
     random, corpus, totals = Random(seed), Corpus(), Totals()
     pending: deque[tuple[Plan, Callable[[], Trial] | None]] = deque()
@@ -278,7 +325,7 @@ def search(
             plan = _vary_density(plan, turns, handovers)
             if adapter.services:
                 plan = _aim_at_services(plan, adapter, aimed_turns)
-            plan = replace(plan, sought=missing)
+            plan = replace(plan, sought=missing, deadline=deadline)
             pending.append((plan, None))
         for position, (plan, result) in enumerate(list(pending)[: ahead(totals)]):
             pending[position] = (plan, result or start(plan))
@@ -304,7 +351,7 @@ def search(
             if (prefix := suspicions.pop()) is not None:
                 schedule = replace(prefix, until=prefix.until + AFTERMATH * prefix.timescale)
                 aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
-                aimed = replace(aimed, sought=totals.sightings.list_missing(adapter))
+                aimed = replace(aimed, sought=totals.sightings.list_missing(adapter), deadline=deadline)
                 pending.appendleft((aimed, None))
 
 
@@ -355,7 +402,8 @@ def _plan(number: int, random: Random, corpus: Corpus, timescales: Sequence[floa
     entry = corpus.pick(random, missing) if random.random() < (0.2 if number < 200 else 0.5) else None
     timescale = timescales[number % len(timescales)] if entry is None else entry.schedule.timescale
     if entry is None:
-        schedule = Schedule(random.getrandbits(30), timescale, timescale * random.choice((8, 12, 20, 30)))
+        seed, length = random.getrandbits(30), random.choice(LENGTHS)
+        schedule = Schedule(seed, timescale, timescale * (min(LENGTHS) if number < CYCLE else length))
         return Plan(number, schedule, 0.0, random.getrandbits(30))
     # Just before the rare step, so that a rule can react to it; or earlier, to vary what led to it.
     start = max(0.0, entry.time - timescale * random.choice((1e-4, 1e-4, random.random(), 3 * random.random())))

@@ -36,6 +36,8 @@ class Probe:
     def __init__(self, adapter: Adapter, form: int = FORM) -> None:
         self.run = Run(replace(adapter, steps=2 * STEPS), Schedule(0, SHORTEST, 2 * LONGEST, form=form))
         self.run.settles = False
+        if not adapter.timescale:
+            self.run.watch_attributes()
         self.run.waits_for_tasks = False
         self.run.sim.conditions = replace(self.run.sim.conditions, stall=0.0)  # the end of a stall is no timeout
         self._starting = dict.fromkeys(adapter.nodes)
@@ -55,18 +57,23 @@ class Probe:
 
     def timescale(self) -> float:
         """Returns how long nodes wait before a timer changes their view; without such timers, two sending periods."""
-        if waits := self._waits(0, changing=True):
-            scale = median_high(waits)
-        elif waits := self._waits(0, changing=False):
-            scale = 2 * median_high(waits)
+        changing, sending = self._waits(0, changing=True), self._waits(0, changing=False)
+        if changing and not self.run.watched:
+            scale = median_high(changing)
+        elif sending:
+            scale = 2 * median_high(sending)
         else:
             scale = DEFAULT
         return _rounded(scale)
 
     def timescales(self) -> tuple[float, ...]:
-        """Returns the time scale, and a second one if nodes wait much longer before they send again."""
-        scale, resending = self.timescale(), median_high(self._waits(0, changing=False) or [0.0])
-        return (scale, _rounded(resending)) if resending > SLOWER * scale else (scale,)
+        """Returns the time scale, and a second one if timers that send, or that `check` depends on, wait far longer.
+
+        What `check` reads may be a clock that changes at each tick, so it never makes the first one shorter.
+        """
+        scale = self.timescale()
+        longer = max(median_high(self._waits(0, changing=changing) or [0.0]) for changing in (False, True))
+        return (scale, _rounded(longer)) if longer > SLOWER * scale else (scale,)
 
     def _without_faults(self) -> None:
         run, now = self.run, self.run.sim.now
@@ -105,7 +112,8 @@ class Probe:
         return not self.run.sim.transmissions and bool(self._waits(0, changing=True))
 
     def _isolated(self, began: float, steps: int, waited: float) -> None:
-        waits = self._waits(began, changing=self.run.adapter.has(self.run.adapter.view_method))
+        shows_state = self.run.adapter.has(self.run.adapter.view_method) or bool(self.run.watched)
+        waits = self._waits(began, changing=shows_state)
         if len(self.run.steps) > steps + STEPS or waited > (max(4 * max(waits), began) if waits else LONGEST):
             self.run.sim.stop()
         else:
@@ -123,7 +131,8 @@ class Probe:
         held = next((index for index, event in self.run.applied if event.action == "hold"), len(self.run.steps))
         calls = {step.index for step in self.run.steps if step.kind == "client"}
         for step, signature in zip(self.run.steps, self.run.signatures):
-            acted = signature is not None and bool(signature.changes if changing else step.sent_to)
+            has_changed = bool(signature and signature.changes) or step.index in self.run.watched
+            acted = has_changed if changing else bool(signature and step.sent_to)
             if acted and step.kind == "timer" and step.time >= since:
                 began = last[step.node]
                 # A node that had long been silent when the second part began was waiting for the probe's next call.

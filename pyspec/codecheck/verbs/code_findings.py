@@ -65,6 +65,8 @@ class AdapterCheck:
         if found is not None:
             place = "in `finish`" if found.in_finish else f"{found.node} at {found.time:.3f} s"
             return f"{place}: {found.reason[0]}"
+        if stopped_by := self.findings.stopped_by:
+            return f"stopped by {stopped_by}; no run had failed"
         missing = ", ".join(claim.claim for claim in self.findings.scope.unexcused)
         doubts = [warning.message for warning in self.findings.warnings if warning.severity == "unknown"]
         if missing:
@@ -99,7 +101,7 @@ class AdapterCheck:
         how = "replay" if self.seed is None else f"seed {self.seed}"
         amount = f"{plural(result.runs, 'run')}, {plural(result.steps, 'step')}"
         yield Line(f"{self.name} {against}, {how}: {amount}")
-        if found is None or found.kind == "unknown":
+        if (found is None or found.kind == "unknown") and not result.stopped_by:
             for line in (*map(wrap, self._coverage()), *self._list_claims(amount)):
                 _, style = line.parts[0]
                 yield from (Line(text, style) for text in line.splitlines())
@@ -163,7 +165,10 @@ class AdapterCheck:
             yield f"  the specification allows it with {setting}; if that is intended, pass it to `implements`"
         yield from _list_code(f"the earlier step of {found.earlier_step}", found.earlier_code)
         yield from _list_code("this step", found.code)
-        yield from ("", "The steps that led to it:", *found.chart, "")
+        if stopped_by := self.findings.stopped_by:
+            yield from ("", f"Stopped by {stopped_by}, so the run is not shrunk. Its replay shows the steps.")
+        else:
+            yield from ("", "The steps that led to it:", *found.chart, "")
         events = found.schedule.events
         shrunk = f", shrunk from {count(found.original_events)}" if found.original_events > len(events) else ""
         yield f"The schedule has {plural(len(events), 'event')}{shrunk}{':' if events else '.'}"

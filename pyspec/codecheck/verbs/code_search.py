@@ -12,9 +12,9 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.fixed_hash import Progress
 from pyspec.base.library import manual_page
 from pyspec.base.processes import ChildDied, call_with_progress, worker_pool
 from pyspec.base.source import Span
@@ -27,7 +27,7 @@ from pyspec.codecheck.fixtures.applying import AppliedFixtures
 from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.isolation import has_real_threads
 from pyspec.codecheck.reporting import earlier_runs
-from pyspec.codecheck.reporting.findings import Findings
+from pyspec.codecheck.reporting.findings import Findings, sum_up_so_far
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.searching.batches import RunBatches
 from pyspec.codecheck.searching.search import LAG, Plan, Totals, Trial, attempt, prepared, search
@@ -39,6 +39,17 @@ GRACE = 5.0  # seconds after the time limit, in which the checker may still deci
 #: which imports them itself. The search then begins again without them.
 _OF_EARLY_IMPORTS = ("E0873", "E0875")
 _OF_EARLIER_RUNS = _OF_EARLY_IMPORTS  # a file that a run has left can cause the same
+
+
+class Status(NamedTuple):
+    """What is known of one class. Whoever stops the search reports the latest."""
+
+    name: str
+    findings: Findings
+    activity: str | None = None  # for the progress line; None once the findings are final
+
+
+type Progress = Callable[[Status], object]
 
 
 @dataclass(frozen=True)
@@ -55,29 +66,26 @@ class Job:
     replay: str | None
     fixtures: FixtureEffects | None = None  # of the one class
 
-    def __call__(self, progress: Progress) -> dict[str, Findings]:
+    def __call__(self, progress: Progress) -> None:
         with binding_simulated_functions(FORM if self.replay is None else read_form(self.replay)):
             classes = self._classes()
         if self.replay is not None and len(classes) > 1:
             hint = f"write {self.file}::{next(iter(classes))}"
             raise error("E0870", "a schedule is for one class, and the file has several", Span(self.file), hint)
         seconds = self.seconds and self.seconds / len(classes)
-        results = {}
         # Those that leave their state in this process come last.
         for name, cls in sorted(classes.items(), key=lambda item: not asks_for_isolation(item[1])):
-            check = partial(self._check, cls, seconds)
+            check = partial(self._check, name, cls, seconds)
             place = prepared(cls).place
             try:
                 if len(classes) == 1 or has_real_threads() or not prepared(cls).isolate:
-                    results[name] = check(progress)
+                    findings = check(progress)
                 else:  # what is imported ahead for one class must not count as shared for the next
-                    results[name] = call_with_progress(check, progress, reraise=(BaseException,))
+                    findings = call_with_progress(check, progress, reraise=(BaseException,))
             except AbortedRun as aborted:
                 placed = [found if found.span.line else replace(found, span=place) for found in aborted.diagnostics]
                 raise AbortedRun(placed, aborted.schedule, name) from None
-            except ChildDied as death:
-                raise error("E0876", f"the process that ran the program died ({death})", place) from None
-        return {name: results[name] for name in classes}
+            progress(Status(name, findings))
 
     def _classes(self) -> dict[str, type]:
         try:
@@ -101,7 +109,7 @@ class Job:
         hint = f"it has {', '.join(defined)}" if defined else f"{manual_page('your-code.md')} shows how to write one"
         raise error("E0870", f"the file has {named} that is decorated with `pyspec.implements`", Span(self.file), hint)
 
-    def _check(self, cls: type, seconds: float | None, progress: Progress) -> Findings:
+    def _check(self, name: str, cls: type, seconds: float | None, progress: Progress) -> Findings:
         adapter = prepared(cls)
         schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
         # Up to version 4, a replay came after a probe of that version in the same process, and met what that had left.
@@ -113,7 +121,7 @@ class Job:
                 adapter.isolation.fixtures = AppliedFixtures(self.fixtures, cls)
                 adapter.isolation.fixtures.install()
             if schedule is None:
-                return _add_spec_warnings(_AdapterSearch(self, adapter, seconds, progress).carry_out(), adapter)
+                return _add_spec_warnings(_AdapterSearch(self, name, adapter, seconds, progress).carry_out(), adapter)
             with _silenced(), suppress(AbortedRun):  # the replay is to show it
                 campaign.probe(adapter, form)
             adapter.isolation.ready_copies.modules.clear()
@@ -131,8 +139,10 @@ def _add_spec_warnings(findings: Findings, adapter: Adapter) -> Findings:
 class _AdapterSearch:
     """The search of one class, within the limits of a job."""
 
-    def __init__(self, job: Job, adapter: Adapter, seconds: float | None, progress: Progress) -> None:
+    def __init__(self, job: Job, name: str, adapter: Adapter, seconds: float | None, progress: Progress) -> None:
         self._job = job
+        self._name = name
+        self._timescales: tuple[float, ...] = ()
         self._adapter = adapter
         self._seconds = seconds or math.inf
         self._progress = progress
@@ -151,6 +161,7 @@ class _AdapterSearch:
             raise earlier_runs.explain_error(self._adapter, problem) from None
 
     def _probe_and_search(self) -> Findings:
+        self._show(Totals(), "measuring the time scale")
         with _silenced():
             probed = campaign.probe(self._adapter)
         ready_copies = self._adapter.isolation.ready_copies.modules
@@ -165,13 +176,15 @@ class _AdapterSearch:
 
     def _search(self, timescales: tuple[float, ...], failed_probe: Trial | None) -> Findings:
         adapter = self._adapter
-        deadline = self._began + self._seconds + GRACE
+        self._timescales = timescales
+        deadline = math.inf if self._least_runs else self._began + self._seconds + GRACE
         jobs = self._job.jobs if adapter.isolate else 1  # each worker would count its own runs
         with _workers(adapter.cls, min(jobs, self._most_runs or LAG, LAG)) as start:
             totals = search(adapter, start, self._job.seed, timescales, self._goes_on, deadline, self._count_ahead)
         if totals.failed is None and failed_probe is not None:
             totals.add(failed_probe)
-        return campaign.conclude(adapter, totals, timescales, self._show_shrinking)
+        self._show(totals, "shrinking" if totals.failed else "summing up")
+        return campaign.conclude(adapter, totals, timescales, partial(self._show_shrinking, totals))
 
     def _count_ahead(self, totals: Totals) -> int:
         """A run that is begun early is wasted if the search ends first. Only a long search can afford many."""
@@ -182,7 +195,7 @@ class _AdapterSearch:
         self._runs = totals.runs
         spent = time.monotonic() - self._began
         done = f"{plural(totals.runs, 'run')}, {plural(totals.steps, 'step')}"
-        self._show(f"{done}, {count(totals.features)} coverage features, {duration(spent)}")
+        self._show(totals, f"{done}, {count(totals.features)} coverage features, {duration(spent)}")
         if totals.runs < self._least_runs:
             return True
         if totals.is_futile and not self._job.runs and self._seconds == math.inf:
@@ -191,11 +204,11 @@ class _AdapterSearch:
             return not totals.is_enough
         return totals.runs < self._most_runs and spent < self._seconds
 
-    def _show_shrinking(self, events: int) -> None:
-        self._show(f"shrinking, {plural(events, 'event')}")
+    def _show_shrinking(self, totals: Totals, events: int) -> None:
+        self._show(totals, f"shrinking, {plural(events, 'event')}")
 
-    def _show(self, text: str) -> None:
-        self._progress(f"{self._adapter.cls.__name__}: {text}")
+    def _show(self, totals: Totals, activity: str) -> None:
+        self._progress(Status(self._name, sum_up_so_far(self._adapter, totals, self._timescales), activity))
 
 
 class _Done(Exception):
@@ -215,7 +228,7 @@ def _workers(cls: type, jobs: int) -> Iterator[Callable[[Plan], Callable[[], Tri
     except _Done:
         pass
     except BrokenProcessPool:
-        raise error("E0876", "a worker process died while it ran the program", prepared(cls).place) from None
+        raise ChildDied("one of the workers; --jobs 1 shows how") from None
 
 
 @contextmanager

@@ -14,20 +14,22 @@ from pathlib import Path
 from pyspec.base import user_modules
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.files import write_whole
-from pyspec.base.fixed_hash import ProcessDied, with_fixed_hash
+from pyspec.base.fixed_hash import with_fixed_hash
+from pyspec.base.interrupts import ending_at_interrupt, pass_on_interrupt
+from pyspec.base.processes import ChildDied
 from pyspec.base.resources import processors
 from pyspec.base.scope import VerdictScope
 from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
-from pyspec.codecheck.aborts import AbortedRun
+from pyspec.codecheck.aborts import AbortedRun, describe_death
 from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.reporting.findings import Findings
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
-from pyspec.codecheck.verbs.code_search import Job
+from pyspec.codecheck.verbs.code_search import Job, Status
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
-from pyspec.run.reports.text import OnLine, Transcript
+from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.verbs.arguments import PathLike, UsageError, positive
 from pyspec.run.verbs.results import Result, failing_as
 from pyspec.sim.simulation import parent_folder
@@ -81,20 +83,62 @@ def refine_for_pytest(
     """Like `refine`, with what fixtures have changed. A replay ignores the limits, which pytest.ini may give."""
     positive(seconds=seconds, runs=runs)
     job = Job(*_located(cls), seed, runs, seconds, processors(), replay, fixtures)
-    return _check_classes(job, progress=False, on_line=None)
+    lines: list[str] = []
+    try:
+        with ending_at_interrupt():
+            return _check_classes(job, progress=False, on_line=lines.append)
+    except KeyboardInterrupt:  # it must end pytest's session, which prints its text
+        raise KeyboardInterrupt("\n".join(lines)) from None
+
+
+class _Report:
+    """Prints what the search of each class has found, as soon as it is known."""
+
+    def __init__(self, job: Job, progress: bool, on_line: OnLine | None) -> None:
+        self.checks: list[AdapterCheck] = []
+        self.out = Transcript(on_line)
+        self.unfinished: Status | None = None
+        self._job = job
+        self._notices = Transcript(on_line if progress else None)  # no part of the result's text
+        self._line = progress_line(quiet=not progress or job.replay is not None)
+
+    def note(self, status: Status) -> None:
+        """Takes news from the search."""
+        name, findings, activity = status
+        had_failed = self.unfinished is not None and self.unfinished.findings.verdict == "failed"
+        self.unfinished = None if activity is None else status
+        if activity is None:
+            self.clear_progress()
+            self.checks.append(_reported(self._job, name, findings))
+            for line in [""] * (len(self.checks) > 1) + list(self.checks[-1].lines()):
+                self.out.print(line)
+        elif findings.verdict == "failed" and not had_failed:
+            self.clear_progress()
+            problem = AdapterCheck(name, self._job.file, self._job.seed, findings).problem
+            self._notices.error(plain(f"{name}: run {findings.runs} failed, and will be shrunk: {problem}"))
+        elif self._line is not None:
+            self._line.show(f"{name}: {activity}")
+
+    def stop(self, cause: str) -> None:
+        """Prints what is known of the class whose search has been stopped."""
+        assert self.unfinished is not None
+        self.note(Status(self.unfinished.name, replace(self.unfinished.findings, stopped_by=cause)))
+
+    def clear_progress(self) -> None:
+        """Removes the progress line."""
+        if self._line is not None:
+            self._line.close()
 
 
 def _check_classes(job: Job, progress: bool, on_line: OnLine | None) -> RefineRun:
-    checks = tuple(_reported(job, name, found) for name, found in _carry_out(job, progress).items())
-    out = Transcript(on_line)
-    for number, check in enumerate(checks):
-        for line in [""] * bool(number) + list(check.lines()):
-            out.print(line)
+    report = _Report(job, progress, on_line)
+    _carry_out(job, report)
+    checks = tuple(report.checks)
     named = [(check.name, check.findings.scope) for check in checks]
     scope = named[0][1] if len(named) == 1 else VerdictScope.join(named)
     warnings = dict.fromkeys(warning for check in checks for warning in check.findings.spec_warnings)
     data = {"file": job.file, "checks": [check.to_json() for check in checks], "warnings": [*map(to_json, warnings)]}
-    return RefineRun.conclude((check.outcome() for check in checks), scope, out.text, data, checks=checks)
+    return RefineRun.conclude((check.outcome() for check in checks), scope, report.out.text, data, checks=checks)
 
 
 def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:
@@ -116,20 +160,24 @@ def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:
         raise error("E0870", str(wrong), Span(path)) from None
 
 
-def _carry_out(job: Job, progress: bool) -> dict[str, Findings]:
-    line = progress_line(quiet=not progress or job.replay is not None)
+def _carry_out(job: Job, report: _Report) -> None:
     try:
         # Workers are ended in the middle of a run, so they cannot remove the files of their nodes.
         with tempfile.TemporaryDirectory(prefix="pyspec-", dir=parent_folder(), ignore_cleanup_errors=True) as folder:
-            show = line.show if line else lambda text: None
-            return with_fixed_hash(job, show, temporary=folder, interactive=job.replay is not None)
+            with_fixed_hash(job, report.note, temporary=folder, interactive=job.replay is not None)
     except AbortedRun as aborted:
         raise _add_replay(job, aborted) from None
-    except ProcessDied as died:
-        raise error("E0876", f"the process that ran the program died ({died})", Span(job.file)) from None
+    except ChildDied as death:
+        if report.unfinished is not None and report.unfinished.findings.runs:
+            report.stop("the death of its process")
+        raise error("E0876", describe_death(death), Span(job.file)) from None
+    except KeyboardInterrupt:
+        if report.unfinished is None:  # the classes that are done must not pass for all
+            raise
+        report.stop("an interrupt")
+        pass_on_interrupt("interrupt")
     finally:
-        if line is not None:
-            line.close()
+        report.clear_progress()
 
 
 def _add_replay(job: Job, aborted: AbortedRun) -> SpecError:
