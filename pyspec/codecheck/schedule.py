@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+import ast
 import json
 import math
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple, get_args
 
 from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.base.text import Undecodable, read_text
 from pyspec.sim.records import MODEL_VERSION
 
-FORM = MODEL_VERSION  #: the layout is the same in all forms; each names the version of the simulator that runs it
+FORM = MODEL_VERSION  #: each form names the version of the simulator that runs it. Form 6 adds `casting`
 
 
 class ServiceAction(NamedTuple):
@@ -77,11 +78,16 @@ ACTIONS = MappingProxyType(
             ("positive",),
             "a thread stalls for up to {0:.3g} s, also after it has sent or changed the view",
         ),
+        "play": (("text", "text", "text", "count"), "{0} takes {1}({2})"),
+        "deliver": (("node", "text"), "{0} sends {1}"),
+        "lie": (("node", "text", "text"), "{0} lies: {1}"),
         **{name: (action.arguments, action.text) for name, action in SERVICE_ACTIONS.items()},
     }
 )
 #: The actions that keep no request from being served.
 HARMLESS = frozenset({"client", "splitting", "coalescing", "preemption"})
+#: The events of played nodes. The last argument of a lie is the message as a Python literal.
+OF_PLAYED_NODES = frozenset({"play", "deliver", "lie"})
 #: The action that ends each lasting fault.
 ENDED_BY = MappingProxyType(
     {"hold": "release", "cut": "heal", "pause": "resume", "kill": "restart", "power_loss": "restart"}
@@ -105,7 +111,31 @@ class Event(NamedTuple):
         kinds, text = ACTIONS[self.action]
         if kinds[-1] == "writes" and self.arguments[-1] is not None:
             text += " after {1} more file operation" + "s" * (self.arguments[-1] != 1)
-        return text.format(*self.arguments)
+        return (
+            text.format(*self.arguments)
+            if self.arguments[0] != ""
+            else text.format("the environment", *self.arguments[1:])
+        )
+
+
+Transport = Literal["datagram", "stream", "own"]  # the last is `me.send`
+
+
+@dataclass(frozen=True)
+class Casting:
+    """The one real node of a run in which the specification plays the others, and how they reach it."""
+
+    real: str
+    liars: tuple[str, ...]
+    transport: Transport
+    port: int
+    answers_in_place: bool  # an answer goes to the connection or the address from which its request came
+    keeps_connections: bool  # a connection carries more than one message
+    key: str | None = None  # with `view_by_key`: the one that is played, as a Python literal
+
+    def read_key(self) -> Any:
+        """Returns the key itself."""
+        return None if self.key is None else ast.literal_eval(self.key)
 
 
 def measure_faults(events: Iterable[Event], until: float) -> dict[str, float]:
@@ -128,6 +158,7 @@ class Schedule:
     until: float
     events: tuple[Event, ...] = ()
     form: int = FORM
+    casting: Casting | None = None  # None if every node runs the program
 
     @property
     def latency(self) -> float:
@@ -146,6 +177,7 @@ class Schedule:
             "seed": self.seed,
             "timescale": self.timescale,
             "until": self.until,
+            **({"casting": asdict(self.casting) | {"liars": list(self.casting.liars)}} if self.casting else {}),
             "events": events,
         }
 
@@ -184,7 +216,22 @@ def _parsed(data: Any, names: Mapping[str, Collection[str]]) -> Schedule:
         if not _is(kind, data.get(name), names):
             raise ValueError(f"`{name}` is missing or invalid")
     events = sorted((_event(row, names) for row in data["events"]), key=lambda event: event.time)
-    return Schedule(data["seed"], data["timescale"], data["until"], tuple(events), data["form"])
+    casting = _read_casting(data["casting"], names) if "casting" in data else None
+    if casting is None and any(event.action in OF_PLAYED_NODES for event in events):
+        raise ValueError("it has events of played nodes, but no `casting`")
+    return Schedule(data["seed"], data["timescale"], data["until"], tuple(events), data["form"], casting)
+
+
+def _read_casting(data: Any, names: Mapping[str, Collection[str]]) -> Casting:
+    try:
+        casting = Casting(**data | {"liars": tuple(data["liars"])})
+        casting.read_key()
+    except TypeError, KeyError, ValueError, SyntaxError:
+        raise ValueError("`casting` is invalid") from None
+    has_nodes = all(_is("node", node, names) for node in (casting.real, *casting.liars))
+    if not has_nodes or casting.transport not in get_args(Transport) or not _is("count", casting.port, names):
+        raise ValueError("`casting` is invalid, or names other nodes")
+    return casting
 
 
 def _event(row: Any, names: Mapping[str, Collection[str]]) -> Event:
@@ -201,8 +248,8 @@ def _event(row: Any, names: Mapping[str, Collection[str]]) -> Event:
 def _is(kind: str, value: Any, names: Mapping[str, Collection[str]]) -> bool:
     if kind in names:
         return isinstance(value, str) and value in names[kind]
-    if kind == "list":
-        return isinstance(value, list)
+    if kind in ("list", "text"):
+        return isinstance(value, list if kind == "list" else str)
     if kind in ("count", "writes"):
         return (type(value) is int and value >= 0) or (kind == "writes" and value is None)
     if type(value) not in (int, float) or not math.isfinite(value):

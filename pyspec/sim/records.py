@@ -17,7 +17,8 @@ Origin = Literal["job", "discarded job"]
 #: Version 2 allows much that Python or Linux does not: see `Machine.is_strict`.
 #: Up to version 3, no node runs between two accesses of another to a file that they share.
 #: Up to version 4, none runs before another creates a file that it has found absent; docs/simulator.md has the rest.
-MODEL_VERSION = 5
+#: Version 6 behaves as 5 does. Its schedules may have played nodes.
+MODEL_VERSION = 6
 
 
 class Step(NamedTuple):
@@ -54,6 +55,10 @@ class Transmission(NamedTuple):
     stream: object  #: stands for one direction of a connection; None if there is none
     disk: DiskMark  #: of the sender, at that moment
     lines: tuple[tuple[str, int], ...]  #: the innermost lines of the program, if the sender has ever written a file
+
+
+class AcceptedStream:
+    """Stands for the direction of a connection from the node that has accepted it."""
 
 
 class DatagramRead(NamedTuple):

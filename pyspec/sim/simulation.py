@@ -7,6 +7,7 @@ import math
 import os
 import random
 import shutil
+import socket
 import sys
 import tempfile
 from collections import Counter, deque
@@ -338,6 +339,16 @@ class Simulation:
     def is_paused(self, node: str) -> bool:
         """Return whether the node is between `pause` and `resume`."""
         return "paused" in self._machine(node).reasons
+
+    @property
+    def addresses(self) -> Mapping[str, tuple[str, int]]:
+        """The host and port of each node."""
+        return self._network.directory.addresses
+
+    def list_ports(self, node: str) -> dict[int, bool]:
+        """Return the ports that a node has bound, each with whether it is for streams."""
+        process = self._machine(node).process
+        return {port: kind == socket.SOCK_STREAM for kind, port in (process.ports if process else ())}
 
     def find_peer(self, node: str, descriptor: int) -> str:
         """Return the node at the other end of an open connection of a node."""

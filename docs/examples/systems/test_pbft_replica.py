@@ -6,12 +6,7 @@ import pyspec
 
 
 @pyspec.implements(
-    "pbft_nodes",
-    nodes=4,
-    byzantine=0,
-    EARLY_COMMIT=True,
-    Request=list("abcdef"),
-    then=["pre_prepare", "accept", "execute"],
+    "pbft_nodes", nodes=4, EARLY_COMMIT=True, Request=list("abcdef"), then=["pre_prepare", "accept", "execute"]
 )
 class TestPbft:
     async def start(self, me):
@@ -23,6 +18,10 @@ class TestPbft:
     def view_message(self, sender, receiver, data):
         kind, _, fields = json.loads(data)
         return {"_": kind.title(), **fields} if kind in ("prepare", "commit") else None
+
+    def make_message(self, sender, receiver, message, request):
+        kind = {"PrePrepare": "pre_prepare", "Prepare": "prepare", "Commit": "commit"}.get(message.pop("_"))
+        return kind and json.dumps([kind, sender, message]).encode()
 
     def client(self, node, random):
         node.submit(random.choice("abcdef"))

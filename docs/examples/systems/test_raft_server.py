@@ -38,3 +38,11 @@ class TestRaft:
         if kind == "vote":
             return {"_": "Vote", "term": term}
         return {"_": "Reply", "term": term, "success": True, "match": fields[1]}
+
+    def make_message(self, sender, receiver, message, request):
+        kind, term, *fields = message.values()
+        name = {"RequestVote": "request", "Vote": "vote", "Append": "append", "Reply": "appended"}[kind]
+        if kind == "Append":
+            fields[2] = [(entry["term"], entry["value"]) for entry in fields[2]]
+        data = json.dumps([name, sender, term, *(fields or [True])]).encode()
+        return len(data).to_bytes(4) + data

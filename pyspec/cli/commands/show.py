@@ -34,6 +34,7 @@ def command(
 ) -> int:
     """Print a summary of a specification, its desugared form (--core), or its model in Python (--python)."""
     from pyspec.cli.output.text_warnings import show_warnings
+    from pyspec.lang.queries.locality import list_obstacles
     from pyspec.lang.queries.unparse import spec_lines
     from pyspec.run.search.warnings import report_warnings_aside
 
@@ -68,6 +69,9 @@ def summary(spec: core.Spec) -> Iterator[str]:
     yield from _section("state", [f"{'ghost ' if v.ghost else ''}{v.name}: {type_text(v.type)}" for v in spec.vars])
     actions = [f"{a.name}({', '.join(p.name for p in a.params if p.shown)}){_kind(a)}" for a in spec.actions]
     yield from _section("actions", actions)
+    yield from _section(
+        "steps that are not local", [f"{o.describe()}, line {o.span.line}" for o in list_obstacles(spec)]
+    )
     yield from _section("properties", [_claim(p) for p in spec.properties])
     yield from _section("flaws", [f"{f.name} violates {', '.join(f.violates)}" for f in spec.flaws])
     yield from _section("models", [" ".join([m.name, *_sizes(m)]) for m in spec.models])

@@ -18,6 +18,7 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.peers.cast import Cast
 from pyspec.codecheck.recording.arrivals import WireContents
 from pyspec.codecheck.recording.breakpoints import handling_breakpoints
 from pyspec.codecheck.recording.event_counts import EventCounter
@@ -43,7 +44,7 @@ from pyspec.codecheck.recording.unhandled import ExceptionJudge
 from pyspec.codecheck.recording.views import View, copy_changes, direction
 from pyspec.codecheck.recording.watched import WatchedAttributes
 from pyspec.codecheck.recording.work import WorkDone
-from pyspec.codecheck.schedule import HARMLESS, SERVICE_ACTIONS, Event, Schedule, measure_faults
+from pyspec.codecheck.schedule import HARMLESS, OF_PLAYED_NODES, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.unrun import LineWatch
 from pyspec.inference import Observation
 from pyspec.inference.copies import is_same
@@ -71,7 +72,7 @@ class Run(RunRecord):
     def __init__(
         self, adapter: Adapter, schedule: Schedule, tracer: Tracer | None = None, line_watch: LineWatch | None = None
     ) -> None:
-        super().__init__(adapter, schedule, settles=adapter.has("finish"))
+        super().__init__(adapter, schedule, settles=adapter.has("finish") and schedule.casting is None)
         self.tracer = tracer
         self.line_watch = line_watch
         self.stops_at_breakpoints = False
@@ -132,6 +133,7 @@ class Run(RunRecord):
         self._step_limit = adapter.steps
         self._view = self._check = None
         self.messages: MessageReader | None = None
+        self.cast: Cast | None = None
         self._view_place = adapter.place_of(adapter.view_method)
         self.keyed = KeyedViews(self._views, self._snapshot, self._view_place) if adapter.has_keys else None
         self._requests = RequestReader(adapter)
@@ -183,7 +185,9 @@ class Run(RunRecord):
         self._check = getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
             self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
-        if self.adapter.checker is not None and self._view is not None:
+        if self.schedule.casting is not None:
+            self._cast_roles()
+        elif self.adapter.checker is not None and self._view is not None:
             self._events.watch_turns(self._view)
         try:
             with (
@@ -224,6 +228,18 @@ class Run(RunRecord):
         self.schedule = replace(self.schedule, until=until, events=tuple(event for _, event in self.applied))
         return self
 
+    def _cast_roles(self) -> None:
+        if self.adapter.stage is None or self.messages is None:
+            raise error(
+                "E0877", "the schedule has played nodes, but the class has no `make_message`", self.adapter.place
+            )
+        self.cast = Cast(self, self.sim, self.messages, self._instance, explains=self.tracer is not None)
+        self._check = None  # it is about all nodes, and knows nothing of what the played ones have done
+        self.waits_for_tasks = False
+
+    def _is_played(self, node: str) -> bool:
+        return self.cast is not None and node != self.cast.real
+
     def add(self, delay: float, action: str, *arguments: Any) -> None:
         """Adds an event to the running schedule."""
         # No two events share a time, nor does an event share one with the current step. The order of a replay then
@@ -256,7 +272,10 @@ class Run(RunRecord):
         self.applied.append((len(self.steps), event))
         self._note_event(event)
         sim, action, arguments = self.sim, event.action, event.arguments
-        if action == "client":
+        if action in OF_PLAYED_NODES:
+            assert self.cast is not None
+            self.cast.apply(event)
+        elif action == "client":
             if self.adapter.has("client"):
                 sim.call(arguments[0], partial(self._client, *arguments))
         elif action in ("kill", "power_loss"):
@@ -401,6 +420,8 @@ class Run(RunRecord):
     def _start(self, host: Host) -> Any:
         if host.name in self.adapter.services:
             return self.services.start(host.name)
+        if self.cast is not None and self._is_played(host.name):
+            return self.cast.start(host)
         self.services.introduce(host)
         host.role = self.adapter.roles[host.name]
         host.context = self.transcript
@@ -468,7 +489,12 @@ class Run(RunRecord):
         program = self.sim.program(step.node)
         signature = None
         if step.node in self.adapter.services:
-            self._record_service_step(step)
+            self.services.record(step)
+            self._record_outer_step(step)
+        elif self.cast is not None and self._is_played(step.node):
+            self._record_outer_step(step)
+            with outside():
+                self.cast.note_played_step(step)
         else:
             signature = self._record_step(step, program)
         if self._exceptions.logged:
@@ -477,6 +503,8 @@ class Run(RunRecord):
             self._check_step(step, program)
         if self._unawaited and self.failure is None:
             self.failure = Failure("exception", step.index, self._unawaited)
+        if self.cast is not None and not self._is_played(step.node) and self.failure is None:
+            self._judge_alone(self.cast, step)
         self._busy += signature is not None
         if self.failure or self._busy >= self._step_limit or step.index >= IDLE_STEPS * self._step_limit:
             self.sim.stop()
@@ -493,8 +521,14 @@ class Run(RunRecord):
         with outside():
             return len(self.steps) >= self.cut_after or time.monotonic() > self.deadline
 
-    def _record_service_step(self, step: Step) -> None:
-        self.services.record(step)
+    def _judge_alone(self, cast: Cast, step: Step) -> None:
+        with outside():
+            cast.note_real_step(step, self.observations[-1])
+        if cast.is_over:
+            self.sim.stop()
+
+    def _record_outer_step(self, step: Step) -> None:
+        """Records a step of a service or a played node."""
         # A fault reaches a service as a call, but is no request.
         self.steps.append(step._replace(kind="network") if step.kind == "client" else step)
         self.changes.append(None)

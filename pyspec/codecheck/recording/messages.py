@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import copy
 import json
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.codecheck.adapter import Adapter
@@ -61,6 +62,15 @@ class WrittenStream:
         return self._take(length if size < 0 else min(size, length))
 
 
+class ReadMessage(NamedTuple):
+    """A message with the data that it was read from: in a datagram, or in a stream up to the offset `end`."""
+
+    message: WireMessage
+    data: Any
+    place: object
+    end: int
+
+
 class MessageReader:
     """Reads the messages of one run."""
 
@@ -73,6 +83,7 @@ class MessageReader:
         self._has_keys = adapter.has_keys
         self._transcript = transcript
         self._streams: dict[tuple[str, str, object], WrittenStream] = {}
+        self._read: list[ReadMessage] | None = [] if adapter.stage else None
         self.contents = WireContents()
         self.completed_at: dict[int, float] = {}  # when the message was known of which a step wrote a part
         self._earlier: dict[int, list[WireMessage]] = defaultdict(list)
@@ -89,10 +100,13 @@ class MessageReader:
             except Exception as problem:  # noqa: BLE001 - the user's code
                 raise self._adapter.raised(METHOD, problem) from None
             first = len(messages)
-            for result, end in results:
+            for result, end, data in results:
                 known = len(messages)
                 if result is not None:
                     messages += self._convert_all(step.node, transmission.receiver, result)
+                if self._read is not None:
+                    place = transmission.stream or DatagramRead(step.index, position)
+                    self._read += [ReadMessage(message, data, place, end) for message in messages[known:]]
                 if transmission.stream is None:
                     self.contents.datagrams[DatagramRead(step.index, position)] = tuple(messages[known:])
                 else:
@@ -111,6 +125,36 @@ class MessageReader:
                 if stream.unread:
                     stream.writers.add(step.index)
         return tuple(messages)
+
+    def take_read(self) -> list[ReadMessage]:
+        """Returns the messages since the last call. They are kept only for an adapter with `make_message`."""
+        read, self._read = self._read or [], []
+        return read
+
+    def read_made(
+        self, sender: str, receiver: str, data: Any, is_stream: bool
+    ) -> tuple[list[WireMessage] | None, bool]:
+        """Returns the messages in what `make_message` has made, and whether it takes the end of a stream to read them.
+
+        There are None if bytes are missing. Raises SpecError.
+        """
+        stream = WrittenStream()
+        results = []
+        try:
+            if is_stream:
+                stream.unread += data
+                stream.is_ended = True
+            else:
+                results.append(self._method(sender, receiver, copy.deepcopy(data)))
+            while stream.offset < len(stream.unread):
+                before = stream.offset
+                results.append(self._method(sender, receiver, stream))
+                stream.offset = stream.offset if stream.offset > before else len(stream.unread)
+        except _Incomplete:
+            return None, False
+        except Exception as problem:  # noqa: BLE001 - the user's code
+            raise self._adapter.raised(METHOD, problem) from None
+        return [one for result in results for one in self._convert_all(sender, receiver, result)], stream.awaits_end
 
     def add_beginnings(self, observations: list[Observation]) -> None:
         """Marks the steps of a run that wrote part of a message. Its receiver may need less of it than the adapter."""
@@ -160,8 +204,8 @@ class MessageReader:
             first = wrong.diagnostics[0]
             raise error(first.code, first.message, self._place, first.hint) from None
 
-    def _call(self, sender: str, transmission: Transmission) -> Iterator[tuple[object, int]]:
-        """Yields the results of `view_message`, each with the offset up to which it has read a stream."""
+    def _call(self, sender: str, transmission: Transmission) -> Iterator[tuple[object, int, Any]]:
+        """Yields the results of `view_message`, each with the offset up to which it has read a stream, and its data."""
         data: Any = transmission.data
         if transmission.stream is not None:
             yield from self._read_stream(sender, transmission)
@@ -173,9 +217,10 @@ class MessageReader:
                 return
             if isinstance(data, str):
                 data = json.loads(data)
-        yield self._method(sender, transmission.receiver, data), 0
+        kept = copy.deepcopy(data) if self._read is not None else None  # the method may take the message apart
+        yield self._method(sender, transmission.receiver, data), 0, kept
 
-    def _read_stream(self, sender: str, transmission: Transmission) -> Iterator[tuple[object, int]]:
+    def _read_stream(self, sender: str, transmission: Transmission) -> Iterator[tuple[object, int, Any]]:
         stream = self._streams.setdefault((sender, transmission.receiver, transmission.stream), WrittenStream())
         if isinstance(transmission.data, bytes):
             stream.unread += transmission.data
@@ -189,6 +234,7 @@ class MessageReader:
                 return
             # A call that reads nothing has no use for these bytes.
             size = stream.offset or len(stream.unread)
+            data = bytes(stream.unread[:size])
             del stream.unread[:size]
             stream.taken += size
-            yield result, stream.taken
+            yield result, stream.taken, data

@@ -73,6 +73,11 @@ class RunRecord:
     key_views: dict[int, dict[Hashable, Any]] = field(default_factory=dict)
     key_changes: dict[int, dict[Hashable, View]] = field(default_factory=dict)
     keyed_outcome: KeyedOutcome | None = None
+    # With played nodes: how many messages of each type were a "message", a "lie" or "dropped"; the steps that read a
+    # lie; and the actions that explain the steps of the real node.
+    played: Counter[tuple[str, str]] = field(default_factory=Counter)
+    lied_to: set[int] = field(default_factory=set)
+    played_steps: list[tuple[int, str]] = field(default_factory=list)
     key: Hashable = None  # set in the result of `narrow`
 
     @property
@@ -83,7 +88,7 @@ class RunRecord:
     def check(self, **limits: Any) -> Self:
         """Checks the run against the specification. `limits` go to the checker. The earliest failure counts."""
         checker = self.adapter.checker
-        if checker is None:
+        if checker is None or self.schedule.casting is not None:  # such a run was judged as it went on
             return self
         key = None
         if self.adapter.has_keys:

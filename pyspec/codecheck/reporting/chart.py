@@ -8,6 +8,7 @@ from collections import defaultdict
 from pyspec.codecheck.recording.record import RunRecord
 from pyspec.codecheck.recording.views import View
 from pyspec.codecheck.reporting.excerpts import describe_change, excerpt_message
+from pyspec.codecheck.schedule import OF_PLAYED_NODES
 from pyspec.codecheck.searching.coverage import actions_taken
 from pyspec.sim import Step
 
@@ -29,11 +30,13 @@ def message_chart(run: RunRecord, last: int, *, is_blamed: bool = True) -> list[
     causes = (last, *run.steps[last].causes) if is_blamed else ()
     rows: list[tuple[float, float, Step | str]] = []  # position, time, and a step or the text of an event
     for before, event in run.applied:
-        if before <= last and event.action != "client":
+        if before <= last and event.action != "client" and event.action not in OF_PLAYED_NODES:
             rows.append((before - 0.5, event.time, f"[{event}]"))
     for step, signature in zip(run.steps[: last + 1], run.signatures):
         has_changed = bool(signature and signature.changes) or (step.index in run.watched and step.kind != "start")
         is_telling = step.index in causes or step.kind == "crash" or has_changed
+        if (casting := run.schedule.casting) is not None:  # after shrinking, each message that is left is needed
+            is_telling = step.node == casting.real and (is_telling or step.kind == "message")
         if is_telling and step.node not in run.adapter.services:
             rows.append((step.index, step.time, step))
     rows += [(step.index, step.time, step) for step in _list_remarks(run, last)]
@@ -125,6 +128,8 @@ def _text(run: RunRecord, step: Step, actions: list[str]) -> list[str]:
     elif step.data is not None:
         alike = (_decode(run, other) for other in earlier if (other.sender, other.kind) == (step.sender, step.kind))
         what = excerpt_message(_decode(run, step), next(alike, ""), effects)
+    if step.index in run.lied_to:
+        what[0] = f"LIE {what[0]}"
     if step.causes and step.time - (sent := run.steps[step.causes[0]].time) > 2 * run.schedule.latency:
         what[-1] += f" (sent at {sent:.3f})"
     if not effects and step.sent_to:

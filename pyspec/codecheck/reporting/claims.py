@@ -10,6 +10,7 @@ from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.faults import DISK_FAULTS, FAULT_ROWS
+from pyspec.codecheck.reporting.played import describe_played, judge_played
 from pyspec.codecheck.searching.search import WATCHED, Totals
 from pyspec.codecheck.unrun import LinesRun, LineWatch, UnrunLine, list_unrun
 from pyspec.inference import Checker
@@ -27,8 +28,12 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool, weakness: s
 
     `weakness` says why a wrong program could have passed the comparison with the specification too.
     """
-    claims = [
+    if totals.played_runs and not totals.runs:  # a replay of such a run, or a search that ended early
+        others = SkippedClaim("runs in which every node is real", "none was made", is_replay)
+        return VerdictScope(tuple(judge_played(adapter, totals)[0]), describe_played(adapter), (others,))
+    claims: list[Claim] = [
         *_judge_specification(adapter, totals, is_replay, weakness),
+        *(claim for claims in judge_played(adapter, totals) for claim in claims),
         *_judge_methods(adapter, totals),
         *_judge_work(totals, is_replay),
         *_judge_services(adapter, totals, is_replay),
@@ -47,6 +52,7 @@ def find_scope(adapter: Adapter, totals: Totals, *, is_replay: bool, weakness: s
         (
             *(f"the flaw {flaw} is tolerated" for flaw in flaws),
             *deployments,
+            *describe_played(adapter),
             *_describe_sharing(adapter, totals),
             *_describe_fixtures(adapter, totals),
             *(describe_then(adapter.checker, totals.reach.leaps) if adapter.checker else ()),

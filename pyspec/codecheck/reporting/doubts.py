@@ -45,12 +45,16 @@ def list_remedies(adapter: Adapter, totals: Totals) -> Iterator[str]:
     elif turned_off:
         choices = {**adapter.stated_faults, **dict.fromkeys(turned_off, False)}
         yield "faults={" + ", ".join(f'"{name}": {wanted}' for name, wanted in choices.items()) + "}"
-    if adapter.may_lie:
+    if _list_unheard_liars(adapter, totals):
         yield "byzantine=0"
     if adapter.checker is not None and (unasked := _list_unasked(adapter, totals)):
         # An action in `then` may also follow another, which can hide a bug. So that is the second choice.
         then = sorted({*(adapter.checker.then or ()), *unasked})
         yield f"then={json.dumps(then)}" if adapter.checker.client_only else "client_only=[]"
+
+
+def _list_unheard_liars(adapter: Adapter, totals: Totals) -> tuple[str, ...]:
+    return () if any(kind == "lie" for kind, _ in totals.played) else adapter.may_lie
 
 
 def _list_unreaching_faults(adapter: Adapter, totals: Totals) -> list[str]:
@@ -86,9 +90,13 @@ def _doubt_specification(adapter: Adapter, totals: Totals) -> Iterator[Diagnosti
         names = sorted({*list_client_only(adapter.checker), *unasked})
         hint = f"if each step needs a call of its own, pass client_only={json.dumps(names)}, and use pyspec.asks_for"
         yield doubt("U0892", f"what a client's call does also happened without a call ({counts})", adapter.place, hint)
-    if roles := ", ".join(adapter.may_lie):
+    if roles := ", ".join(_list_unheard_liars(adapter, totals)):
         message = f"{roles} may be Byzantine, but no node lied, so no defence against lies was tested"
-        yield doubt("U0894", message, adapter.place, "to test only honest nodes, pass byzantine=0")
+        remedy = "add a method `make_message`" if adapter.stage is None else "give it enough nodes, or pass byzantine=1"
+        yield doubt("U0894", message, adapter.place, f"{remedy}; to test only honest nodes, pass byzantine=0")
+    if totals.played_runs and all(kind == "dropped" for kind, _ in totals.played):
+        hint = "does `make_message` return None for all, or does the program need a greeting first?"
+        yield doubt("U0895", "no message of a played node reached the program", adapter.place_of("make_message"), hint)
     if _is_transport_unstated(adapter, totals):
         message = "the specification's network duplicates messages, but `me.send` never did"
         hint = 'if the real transport can duplicate or reorder, as retries do, pass faults={"unreliable_send": True}'

@@ -22,6 +22,7 @@ from pyspec.codecheck.reporting.chart import describe_service_faults, message_ch
 from pyspec.codecheck.reporting.claims import find_scope, list_unchecked_properties
 from pyspec.codecheck.reporting.crashes import explain_with_early_send, lost_writes, torn_step
 from pyspec.codecheck.reporting.doubts import doubt, list_doubts, list_remedies
+from pyspec.codecheck.reporting.played import describe_casting
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.searching.finished import execute_apart
 from pyspec.codecheck.searching.search import Totals
@@ -104,6 +105,7 @@ class Findings:
     possibly_exposed_flaws: tuple[str, ...] = ()
     warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
     spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
+    played_runs: int = field(default=0, kw_only=True)  # besides `runs`: those in which only one node was real
     remedies: tuple[str, ...] = field(default=(), kw_only=True)  # arguments of `implements` that would settle doubts
     never_ran: tuple[UnrunLine, ...] = field(default=(), kw_only=True)
     calls_never_returned: int = field(default=0, kw_only=True)
@@ -133,7 +135,9 @@ def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Co
     step, checker = run.failing_step(failure), run.adapter.checker
     rejected = checker is not None and failure.kind == "rejected"
     alternative: tuple[str, ...] = ()
-    if checker is not None and failure.kind in ("rejected", "unknown"):
+    if run.schedule.casting is not None:
+        alternative, checker = describe_casting(run.adapter, run.failing_schedule(failure)), None
+    elif checker is not None and failure.kind in ("rejected", "unknown"):
         alternative = suggest_alternative(checker.spec, has_services=bool(run.adapter.services))
         alternative = alternative or (describe_unplayed_roles(run.adapter) if failure.kind == "unknown" else ())
     earlier = None if failure.cause is None else run.steps[failure.cause]
@@ -194,7 +198,7 @@ def findings(
     if checker is not None:  # workers may have read all the views
         checker.add_view_notes((totals.reach.shown, set(), totals.reach.gaps))
     unrun = list_unrun(adapter.cls, totals.reach.lines_run) if found is None else []
-    weak = _weakness(adapter, totals) if found is None else None
+    weak = _weakness(adapter, totals) if found is None and totals.runs else None
     of_runs = list(_list_troubled_runs(adapter, totals, has_failed=found is not None))
     warnings = [warning for warning, _ in of_runs]
     if found is None and adapter.checker is None and not (adapter.has("check") or adapter.has("finish")):
@@ -227,6 +231,7 @@ def findings(
         warnings=tuple(warnings),
         warning_schedules=tuple(schedule for _, schedule in of_runs),
         remedies=tuple(list_remedies(adapter, totals)) if found is None and not is_replay else (),
+        played_runs=totals.played_runs,
         counterexample=found,
         scope=scope,
         fault_counts=counts,

@@ -53,7 +53,7 @@ def _actions(run: RunRecord) -> Iterator[tuple[int, Any]]:
 
 def actions_taken(run: RunRecord) -> list[tuple[int, str]]:
     """Returns the index of a step with the name of each action of the specification that explains it."""
-    return run.outcome.actions if run.outcome else []
+    return run.outcome.actions if run.outcome else run.played_steps
 
 
 def _states(run: RunRecord) -> Iterator[tuple[int, Any]]:

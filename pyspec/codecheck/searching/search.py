@@ -20,6 +20,8 @@ from pyspec.codecheck.injecting.nemesis import Nemesis
 from pyspec.codecheck.injecting.rare_delays import RareDelays
 from pyspec.codecheck.injecting.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.injecting.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
+from pyspec.codecheck.peers.director import Director
+from pyspec.codecheck.peers.habits import plan_played_runs
 from pyspec.codecheck.recording.execution import IDLE_STEPS, LEAST_CUT, Run
 from pyspec.codecheck.recording.record import Failure
 from pyspec.codecheck.recording.requests import ActionCauses
@@ -51,6 +53,8 @@ LENGTHS = (8, 12, 20, 30)  # of a run with mixed faults, in time scales. The fir
 #: A long run is judged each time that it has grown so many times, and each run is first judged so many times later than
 #: the one before. An early failure is then reported early, and all of this costs about one run.
 GROWTH = 8
+#: With `make_message`, so many runs with played nodes come before each of the first `EAGER` others, and then so many.
+PLAYED_EARLY, PLAYED_LATER, EAGER = 12, 3, 16
 
 
 @dataclass(frozen=True)
@@ -94,6 +98,7 @@ class Trial:
     crashes: dict[Hashable, Event]  # that would test its suspicious sends
     sightings: dict[Sought, float] = field(default_factory=dict)
     demoted: Trial | None = None  # the same run with demotions that the test has not asked for, if that failed
+    played: Counter[tuple[str, str]] = field(default_factory=Counter)  # as in `RunRecord`
     failed_step: FailedStep | None = None
 
     @property
@@ -124,6 +129,7 @@ class Trial:
             tolerated=run.tolerated,
             reach=reach,
             crashes=run.crashes,
+            played=run.played,
             failed_step=failed_step,
         )
 
@@ -135,6 +141,9 @@ class Totals:
     runs: int = 0
     steps: int = 0
     changes: int = 0
+    played_runs: int = 0  # those with played nodes, which `runs` and the other totals leave out
+    played_steps: int = 0
+    played: Counter[tuple[str, str]] = field(default_factory=Counter)
     undecided: int = 0
     features: int = 0
     actions: set[str] = field(default_factory=set)
@@ -157,13 +166,21 @@ class Totals:
     @property
     def is_futile(self) -> bool:
         """Whether hardly any run is decided. The search can no longer pass, and each further run would take long."""
-        return self.undecided >= max(MOST_UNDECIDED, self.runs * 3 / 4)
+        return self.undecided >= max(MOST_UNDECIDED, (self.runs + self.played_runs) * 3 / 4)
 
     def add(self, trial: Trial) -> None:
         """Counts one run."""
-        self.runs += 1
-        self.steps += trial.steps
-        self.changes += trial.changes
+        is_played = trial.schedule.casting is not None
+        if is_played:
+            self.played_runs += 1
+            self.played_steps += trial.steps
+            self.played += trial.played
+            add_lines(self.reach.lines_run, trial.reach.lines_run)
+        else:
+            self.runs += 1
+            self.steps += trial.steps
+            self.changes += trial.changes
+            self.reach.add(trial.reach)
         self.actions |= trial.actions
         self.goals |= trial.goals
         self.tolerated += trial.tolerated
@@ -171,10 +188,9 @@ class Totals:
             known = self.tolerated_in.get(warning)
             if known is None or len(trial.schedule.events) < len(known.events):
                 self.tolerated_in[warning] = trial.schedule
-        self.reach.add(trial.reach)
         self.demoted = self.demoted or trial.demoted
         if trial.failure is None:
-            if self.liveliest is None or trial.changes > self.liveliest.changes:
+            if not is_played and (self.liveliest is None or trial.changes > self.liveliest.changes):
                 self.liveliest = trial
         elif trial.failure.kind != "unknown":
             self._add_failure(trial, trial.failure)
@@ -227,7 +243,7 @@ def _list_cuts(adapter: Adapter, plan: Plan) -> Iterator[int]:
 
     An assertion ends a run by itself. Without isolation, a run that begins again would meet what it has left.
     """
-    if adapter.checker is not None and adapter.isolate and not plan.is_aimed:
+    if adapter.checker is not None and adapter.isolate and not plan.is_aimed and plan.schedule.casting is None:
         steps = LEAST_CUT * GROWTH ** min(plan.number, CYCLE)
         while steps < IDLE_STEPS * adapter.steps:
             yield steps
@@ -244,6 +260,8 @@ def _execute(adapter: Adapter, plan: Plan, cut_after: float) -> tuple[Run, Calla
     )
     run.cut_after = cut_after
     run.deadline = plan.deadline
+    if plan.schedule.casting is not None:
+        return run, execute_unread(run, Director(run, plan.seed, plan.start).attach)
     if plan.single is None:
         mixed = ServiceNemesis if adapter.services else Nemesis
         nemesis = mixed(run, plan.seed, plan.start, plan.budget)
@@ -311,7 +329,8 @@ def search(
     random, corpus, totals = Random(seed), Corpus(), Totals()
     pending: deque[tuple[Plan, Callable[[], Trial] | None]] = deque()
     adapter.isolation.lines_run.clear()
-    suspicions = Suspicions()
+    of_real, of_played = Suspicions(), Suspicions()
+    played = _plan_played(adapter, seed, timescales, deadline)
     numbers = itertools.count()
     turns = itertools.count()
     aimed_turns = itertools.count()
@@ -326,7 +345,8 @@ def search(
             if adapter.services:
                 plan = _aim_at_services(plan, adapter, aimed_turns)
             plan = replace(plan, sought=missing, deadline=deadline)
-            pending.append((plan, None))
+            before = PLAYED_EARLY if plan.number < EAGER else PLAYED_LATER
+            pending += [(one, None) for one in (*itertools.islice(played, before), plan)]
         for position, (plan, result) in enumerate(list(pending)[: ahead(totals)]):
             pending[position] = (plan, result or start(plan))
         plan, result = pending.popleft()
@@ -337,7 +357,8 @@ def search(
             add_lines(totals.reach.lines_run, trial.reach.lines_run)
             trial = Trial.of(decided(execute_apart(Run(adapter, trial.schedule)), trial.failure, deadline))
         totals.add(trial)
-        if trial.failure is None:
+        suspicions = of_real if trial.schedule.casting is None else of_played
+        if trial.failure is None and trial.schedule.casting is None:
             corpus.add(trial.schedule, trial.features, plan.start)
             corpus.add(trial.schedule, trial.lines, plan.start, weight=TRACED)
             corpus.add_sightings(trial.schedule, trial.sightings, plan.start)
@@ -353,6 +374,11 @@ def search(
                 aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
                 aimed = replace(aimed, sought=totals.sightings.list_missing(adapter), deadline=deadline)
                 pending.appendleft((aimed, None))
+
+
+def _plan_played(adapter: Adapter, seed: int, timescales: Sequence[float], deadline: float) -> Iterator[Plan]:
+    for number, schedule in enumerate(plan_played_runs(adapter, seed, timescales) if adapter.stage else ()):
+        yield Plan(number, schedule, 0.0, schedule.seed, deadline=deadline)
 
 
 def _can_hand_over(adapter: Adapter) -> bool:

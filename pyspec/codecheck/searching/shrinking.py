@@ -13,7 +13,7 @@ from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.isolation import read_cpu_seconds
 from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.recording.record import Failure, RunRecord
-from pyspec.codecheck.schedule import Event, Schedule
+from pyspec.codecheck.schedule import OF_PLAYED_NODES, Event, Schedule
 from pyspec.codecheck.searching.finished import FinishedRun, execute_apart
 
 OF_DATAGRAMS = ("loss", "duplication", "reordering", "late_copies")
@@ -36,6 +36,7 @@ def shrink(
     """Returns ever smaller schedules that seem to fail like a run: they got only the checker's fast search."""
     if seconds is None:
         seconds = SECONDS_WITH_LIBRARIES if run.adapter.isolation.ready_copies.modules else MOST_SECONDS
+        seconds /= 2 if run.schedule.casting else 1  # such runs are short
     return _Shrinker(run.adapter, run.failing_schedule(failure), failure, most_runs, seconds, on_run).shrink()
 
 
@@ -71,6 +72,8 @@ class _Shrinker:
 
     def shrink(self) -> list[Schedule]:
         """Returns the ever smaller schedules that it finds within its budget."""
+        if self.best.casting is not None:
+            return self._shrink_played()
         if self.failure.in_finish and self.adapter.services:
             self._find_last_needed()
         self._try_races()
@@ -94,6 +97,16 @@ class _Shrinker:
             self._try_races()
             if self.best == before:
                 return self._found
+
+    def _shrink_played(self) -> list[Schedule]:
+        """Most steps of played nodes have no bearing on the failure, so whole kinds of events go first."""
+        before = None
+        while self.best != before:
+            before = self.best
+            for kind in dict.fromkeys(map(_classify, reversed(self.best.events))):
+                self._try(replace(self.best, events=tuple(e for e in self.best.events if _classify(e) != kind)))
+            self._remove(_faults)
+        return self._found
 
     def _find_last_needed(self) -> None:
         """Bisects for the event after which the harm is done. That takes few runs, and keeps the timing before it."""
@@ -151,6 +164,11 @@ class _Shrinker:
         return True
 
 
+def _classify(event: Event) -> tuple[str, str]:
+    """The action of an event, with the type of its message or the step of the specification."""
+    return event.action, event.arguments[1].partition("(")[0] if event.action in OF_PLAYED_NODES else ""
+
+
 def _is_alike(found: Failure, wanted: Failure) -> bool:
     """The fast search says "unknown" where the full one may reject, or find a violation after an unexplained step."""
     if wanted.kind in ("rejected", "unknown") or wanted.differing:
@@ -204,7 +222,7 @@ def _endings(schedule: Schedule) -> Iterator[Schedule]:
         cut = first - 2.5 * scale
         events = sorted(event._replace(time=event.time - cut) for event in kept if event.time > cut)
         for seed in range(8 if cut > 0 else 0):
-            yield Schedule(seed, scale, schedule.until - cut, tuple(events))
+            yield replace(schedule, seed=seed, until=schedule.until - cut, events=tuple(events))
 
 
 def _races(schedule: Schedule, nodes: Sequence[str]) -> Iterator[Schedule]:

@@ -100,7 +100,9 @@ class AdapterCheck:
         against = f"against {os.path.basename(result.spec)}" if result.spec else "without a specification"
         how = "replay" if self.seed is None else f"seed {self.seed}"
         amount = f"{plural(result.runs, 'run')}, {plural(result.steps, 'step')}"
-        yield Line(f"{self.name} {against}, {how}: {amount}")
+        kinds = [amount] * bool(result.runs or not result.played_runs)
+        kinds += [f"{plural(result.played_runs, 'run')} with played peers"] * bool(result.played_runs)
+        yield Line(f"{self.name} {against}, {how}: {', and '.join(kinds)}")
         if (found is None or found.kind == "unknown") and not result.stopped_by:
             for line in (*map(wrap, self._coverage()), *self._list_claims(amount)):
                 _, style = line.parts[0]

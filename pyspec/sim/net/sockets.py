@@ -22,7 +22,7 @@ from pyspec.sim.readers import add_buffers
 from pyspec.sim.records import DatagramRead, Kind
 
 FIRST_DESCRIPTOR = 1 << 24  #: far above real descriptors, so a system call on a simulated socket fails
-_EPHEMERAL_PORTS = range(32768, 61000)
+EPHEMERAL_PORTS = range(32768, 61000)
 _LARGEST_DATAGRAM = 65507
 _FAILURES = select.POLLERR | select.POLLHUP | select.POLLNVAL  #: `poll` reports these unasked
 Address = tuple[str, int]
@@ -352,7 +352,7 @@ class Socket(socket.socket):
     def _free_port(self) -> int:
         """Return a port that is not bound. Nodes draw from different residues, since they share the loopback."""
         nodes, process = len(self.network.directory.addresses), self.process
-        ports = _EPHEMERAL_PORTS[process.machine.index :: nodes]
+        ports = EPHEMERAL_PORTS[process.machine.index :: nodes]
         while True:
             port = ports[(next(process.numbers) + 1000 * process.machine.starts) % len(ports)]
             if (self.kind, port) not in process.ports:

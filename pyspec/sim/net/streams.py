@@ -18,7 +18,7 @@ from pyspec.sim.net.sockets import Socket, make_error
 from pyspec.sim.network import Channel, Link, Network, Packet
 from pyspec.sim.process import Process
 from pyspec.sim.program_files import find_responsible_line
-from pyspec.sim.records import StreamRead
+from pyspec.sim.records import AcceptedStream, StreamRead
 
 _COALESCING_SECONDS = 0.001
 _PEER_HAS_CLOSED = getattr(select, "POLLRDHUP", 0)
@@ -365,6 +365,7 @@ class StreamSocket(Socket):
             return
         other = StreamSocket.open(process, self.network, listener.family)
         other.local, other.remote, other._peer = self.remote, self.local, self
+        other._identity = AcceptedStream()
         if link.target.version > 1:
             other.options.given = listener.options.given | {_IS_LISTENING: 0}
         other._attach(back)

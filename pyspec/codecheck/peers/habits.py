@@ -1,0 +1,79 @@
+"""Plans the runs with played nodes, after a look at how the program's own copies talk to each other."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import count
+from random import Random
+
+from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.injecting.nemesis import Nemesis
+from pyspec.codecheck.peers.director import TURNS
+from pyspec.codecheck.recording.execution import Run
+from pyspec.codecheck.schedule import Casting, Schedule, Transport
+from pyspec.inference.keys import OtherKeys
+from pyspec.sim.net.sockets import EPHEMERAL_PORTS
+from pyspec.sim.records import AcceptedStream, DatagramRead
+
+LOOK, MOST_STEPS = 10, 1_000  # of the look, in time scales and in steps
+#: The time from one turn of the director to the next, in time scales. With the first, played nodes outrun the program's
+#: timers. With the last, those fire between most messages.
+GAPS = (0.005, 0.01, 0.02, 0.02, 0.05)
+
+
+def plan_played_runs(adapter: Adapter, seed: int, timescales: Sequence[float]) -> Iterator[Schedule]:
+    """Yields schedules without events, in which the nodes take turns at being the real one. Raises SpecError."""
+    assert adapter.stage is not None
+    random = Random(f"{seed} played")
+    castings = adapter.isolation.call(partial(_look, adapter, max(timescales)))
+    for number in count(seed):
+        casting = castings[number % len(castings)]
+        liars: list[str] = []
+        for role, most in adapter.stage.liars.items():
+            others = [node for node in adapter.nodes if adapter.roles[node] == role and node != casting.real]
+            liars += random.sample(others, min(most, len(others)))
+        timescale = random.choice(timescales)
+        until = timescale * TURNS * random.choice(GAPS)
+        yield Schedule(random.getrandbits(30), timescale, until, casting=replace(casting, liars=tuple(liars)))
+
+
+def _look(adapter: Adapter, timescale: float) -> list[Casting]:
+    """Runs the program without faults, and returns how to reach each node."""
+    run = Run(replace(adapter, steps=MOST_STEPS), Schedule(0, timescale, LOOK * timescale))
+    run.settles = False
+    bound: dict[str, dict[int, bool]] = {}
+    run.sim.at(timescale / 2, lambda: bound.update({node: run.sim.list_ports(node) for node in adapter.nodes}))
+    run.execute(Nemesis(run, 0, 0.0, budget=0).attach)
+    assert run.messages is not None
+    read = run.messages.take_read()
+    streams = Counter(one.place for one in {(one.place, one.end): one for one in read if one.end}.values())
+    dialed = Counter(
+        (node, int(port))
+        for step in run.steps
+        for node, _, port in (address.rpartition(":") for address in sorted(run.sim.dialed.get(step.index, ())))
+        if node != step.node
+    )
+    in_place = any(isinstance(stream, AcceptedStream) for stream in streams) or any(
+        port in EPHEMERAL_PORTS for _, port in dialed
+    )
+    keys = Counter(one.message.key for one in read if not isinstance(one.message.key, OtherKeys))
+    keys.update(key for changed in run.key_views.values() for key in changed if key is not ...)
+    key = repr(keys.most_common(1)[0][0]) if adapter.has_keys and keys else None
+    castings = []
+    for node in adapter.nodes:
+        ports = [port for (other, port), _ in dialed.most_common() if other == node and port not in EPHEMERAL_PORTS]
+        own = run.sim.addresses[node][1]
+        listening = bound.get(node, {})
+        port = ports[0] if ports else own if own in listening else min(listening, default=own)
+        transport: Transport = "stream" if listening.get(port) else "datagram"
+        if read:
+            has_datagrams = any(isinstance(one.place, DatagramRead) for one in read)
+            transport = "datagram" if has_datagrams else "stream"
+        if run.sim.has_own_transport or not (listening or dialed):
+            transport = "own"
+        keeps = not streams or max(streams.values()) > 1
+        castings.append(Casting(node, (), transport, port, in_place, keeps, key))
+    return castings
