@@ -126,7 +126,6 @@ class Casting:
     """The one real node of a run in which the specification plays the others, and how they reach it."""
 
     real: str
-    liars: tuple[str, ...]
     transport: Transport
     port: int
     answers_in_place: bool  # an answer goes to the connection or the address from which its request came
@@ -163,7 +162,7 @@ class Schedule:
     @property
     def latency(self) -> float:
         """The greatest latency, until an event changes it."""
-        return self.timescale / 50
+        return self.timescale / (50 if self.casting is None else 1000)  # played nodes choose their own delays
 
     def up_to(self, time: float) -> Schedule:
         """Returns the schedule cut off at a time."""
@@ -177,7 +176,7 @@ class Schedule:
             "seed": self.seed,
             "timescale": self.timescale,
             "until": self.until,
-            **({"casting": asdict(self.casting) | {"liars": list(self.casting.liars)}} if self.casting else {}),
+            **({"casting": asdict(self.casting)} if self.casting else {}),
             "events": events,
         }
 
@@ -224,11 +223,11 @@ def _parsed(data: Any, names: Mapping[str, Collection[str]]) -> Schedule:
 
 def _read_casting(data: Any, names: Mapping[str, Collection[str]]) -> Casting:
     try:
-        casting = Casting(**data | {"liars": tuple(data["liars"])})
+        casting = Casting(**data)
         casting.read_key()
-    except TypeError, KeyError, ValueError, SyntaxError:
+    except TypeError, ValueError, SyntaxError:
         raise ValueError("`casting` is invalid") from None
-    has_nodes = all(_is("node", node, names) for node in (casting.real, *casting.liars))
+    has_nodes = _is("node", casting.real, names)
     if not has_nodes or casting.transport not in get_args(Transport) or not _is("count", casting.port, names):
         raise ValueError("`casting` is invalid, or names other nodes")
     return casting

@@ -38,7 +38,7 @@ class Cast:
         self._run, self._sim, self._reader, self._explains = run, sim, reader, explains
         self.stage, self.casting = run.adapter.stage, run.schedule.casting
         self.real = self.casting.real
-        self.world = World(self.stage, self.casting, run.schedule.seed)
+        self.world = World(self.stage, self.real, run.schedule.seed)
         self.judge = AloneJudge(self.stage, self.real, self.world.state)
         self._maker = MessageMaker(run.adapter, self.casting, self.world, instance.make_message, reader)
         self._key = self.casting.read_key()
@@ -48,6 +48,7 @@ class Cast:
         self._offsets: Counter[object] = Counter()  # what played nodes have written to each stream
         self._lies: set[Rec] = set()
         self._worlds: dict[Rec, Any] = {}  # when each message left for the real node
+        self.made_types: set[str] = set()  # for which `make_message` has returned something
         self._shown_types: set[str] = set()
         self._has_sent_unshown = False
         #: Whether the run has ended without a verdict on its last step.
@@ -73,7 +74,7 @@ class Cast:
             shown = self.stage.views.read_message(sender, self.real, ast.literal_eval(literal))
         except SpecError, ValueError, SyntaxError:  # the specification has changed since the schedule was saved
             return None
-        if shown is None or sender not in self.casting.liars or ... in shown.fields.values():
+        if shown is None or shown.fields.get("from") is not self.stage.atoms[sender] or ... in shown.fields.values():
             return None
         return record(shown.name, tuple(shown.fields), tuple(map(to_value, shown.fields.values())))
 
@@ -82,6 +83,7 @@ class Cast:
         if made is None:
             self._run.played["dropped", letter.message._name] += 1
             return
+        self.made_types.add(letter.message._name)
         self._worlds[letter.message] = self.world.state
         if letter.is_lie:
             self._lies.add(letter.message)
@@ -173,6 +175,7 @@ class Cast:
     def _judge(self, step: Step, moment: Moment) -> None:
         moment.events = max(1, moment.events)
         moment.worlds = list({id(state): state for state in (self.world.state, *moment.worlds)}.values())
+        self.stage.has_overflowed = False
         try:
             is_explained = self.judge.judge(moment)
         except OutOfEffort:
@@ -212,7 +215,7 @@ class Cast:
         return None
 
     def _fail(self, step: Step, moment: Moment, doubt: str | None) -> None:
-        if self._is_near_bound(moment):
+        if self._is_near_bound(moment) or self.stage.has_overflowed:
             self.is_over = True
         elif self._run.failure is None:
             reason, differing = blame(self.judge, moment, is_thorough=self._explains)

@@ -5,25 +5,33 @@ Each run draws its own mix, as the nemesis does. Every choice becomes an event, 
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
 from itertools import islice
 from random import Random
 from typing import Any
 
 from pyspec.codecheck.peers.lies import Liar
-from pyspec.codecheck.peers.stage import SIZE, is_crash
-from pyspec.codecheck.peers.values import to_plain
+from pyspec.codecheck.peers.stage import SIZE, Outcome, is_crash
+from pyspec.codecheck.peers.values import to_plain, with_fields
 from pyspec.codecheck.peers.world import Letter
 from pyspec.codecheck.recording.execution import Run
 from pyspec.inference.patterns import text
 from pyspec.inference.stepper import Rule
 from pyspec.model.data.values import Rec
 
-TURNS = 400  # of one run; each may add an event
+LONGEST = 25  # time scales that a run may last
+EVENTS = (60, 120, 250)  # after so many, it ends
+PATIENCE = 100  # or after so many in which the real node has at most timed out
+#: The time from one turn to the next, in time scales. It grows while there is nothing to do.
+GAPS, LONGEST_GAP = (0.001, 0.002, 0.005, 0.02), 0.25
 MOST_TRIED, MOST_RESULTS = 40, 8  # arguments of one action, and results among which one is drawn
-MOST_LIES = 50  # a step that picks a certificate takes longer with each
-TRIES = 4  # of actions in one turn
+MOST_DROPPED = 3  # messages of a type for which `make_message` has returned None, and never anything else
+#: Near misses of one message: as many as it has parts, times the first, up to the second.
+MISSES_OF_A_PART, MOST_MISSES = 1.5, 30
+MOST_LIES = 45  # of one type; a step that picks a certificate takes longer with each
 
 
 class Director:
@@ -31,13 +39,21 @@ class Director:
 
     def __init__(self, run: Run, seed: int, start: float) -> None:
         self._run, self._start = run, start
-        self._random = Random(seed)
-        self._gap = (run.schedule.until - start) / TURNS
-        self._planned: deque[Callable[[], object]] = deque()  # what the next turns do
-        self._disabled: set[tuple[str, Rule]] = set()  # in `_state`
-        self._state: Any = None
+        random = self._random = Random(seed)
+        self._scale = run.schedule.timescale
+        self._gap = self._scale * random.choice(GAPS)
+        self._most_events = len(run.schedule.events) + random.choice(EVENTS)
+        self._planned: deque[Callable[[], bool]] = deque()  # what the next turns do
+        self._disabled: dict[tuple[str, Rule], list[Any]] = {}  # with the values that the action read then
         self._passed_over: set[tuple[str, Letter]] = set()  # what played nodes had no use for
-        self._lies = self._followed = 0
+        self._held: dict[Letter, str] = {}  # until the real node takes an action
+        self._slow: tuple[str, str] | None = None  # a link whose messages wait
+        self._lies: Counter[str] = Counter()
+        self._distorted: set[tuple[Rec, int]] = set()  # messages without their senders, and how far the real node was
+        self._timeouts: Counter[str] = Counter()  # the disturbing steps of each node
+        self._progressed_at = len(run.schedule.events)
+        self._followed = 0  # steps of the real node
+        self._disturbed_at = -1  # how many of those it had taken at the last disturbance
 
     def attach(self) -> None:
         """Draws the mix, and schedules the first turn. Call it before the first step."""
@@ -47,173 +63,266 @@ class Director:
         stage = self._stage = run.cast.stage
         self._world, self._real = run.cast.world, run.cast.real
         self._played = [actor for actor in stage.rules if actor != self._real and stage.rules[actor]]
-        self._liars = [liar for name in run.cast.casting.liars if (liar := Liar(self._world, name, random)).types]
-        self._draw_network()
         self._may_crash = not run.adapter.faults.isdisjoint(("crash", "power_loss"))
-        # Timeouts that come too often keep a protocol from getting anywhere.
-        unrest = random.choice((0.0, 0.01, 0.03, 0.1, 0.3))
-        self._rates: dict[str, float] = {}
-        for action in stage.spec.actions:
-            if is_crash(action) or action.is_declared_fault:
-                self._rates[action.name] = random.choice((0, 0, 0.03)) if self._may_crash or not is_crash(action) else 0
-            elif action.name in stage.disturbing:
-                self._rates[action.name] = unrest
-            elif action.kind == "action":
-                self._rates[action.name] = random.choice((1, 1, 1, 1, 0.3, 0.05))
-        self._herding = random.choice((1.0, 1.0, 0.5, 0.0) if self._liars else (0.0, 0.0, 0.5))
-        self._lying = random.choice((0.1, 0.3, 0.6))
-        self._calling = random.choice((0.01, 0.03, 0.1)) * run.adapter.has("client")
+        self._draw_network()
+        self._draw_rates()
+        suspects = (node for node, role in stage.roles.items() if node != self._real and stage.liars.get(role))
+        self._liars = {node: Liar(self._world, node, random) for node in suspects}
+        types = sorted({name for liar in self._liars.values() for name in liar.types})
+        # The first lie decides who is Byzantine. It waits for one type of message, whose sender then often is.
+        self._awaited = random.choice(types) if types else None
+        self._lying = {name: 0.9 if name == self._awaited else random.choice((0.1, 0.5, 0.9)) for name in types}
+        self._withheld = {name for name in types if random.random() < 0.4}  # a liar sends only lies of these types
+        self._herding = random.choice((1.0, 1.0, 1.0, 0.5) if types else (0.0, 0.0, 0.5))
+        self._calling = random.choice((0.02, 0.05, 0.1)) * run.adapter.has("client")
         self._crashing = random.choice((0, 0, 0.005, 0.02)) * self._may_crash
-        self._slow: tuple[str, str] | None = None  # a link whose messages wait
-        run.sim.at(self._start + self._gap, self._turn)
+        self._holding = random.choice((0, 0.03, 0.15))
+        # One type may be kept from the real node until it has timed out, with its work half done.
+        self._blocked = random.choice(sorted(stage.messages)) if random.random() < 0.3 and stage.disturbing else None
+        self._silence = random.choice((0, 0, 0.01, 0.03))
+        run.sim.at(self._start + self._gap, partial(self._turn, self._gap))
 
     def _draw_network(self) -> None:
         """A stream neither repeats nor reorders, and a program may rely on that unless `faults=` names these."""
-        adapter, casting = self._run.adapter, self._cast.casting
-        is_unreliable = casting.transport == "datagram" or (
-            casting.transport == "own" and "unreliable_send" in adapter.faults
-        )
+        adapter, transport = self._run.adapter, self._cast.casting.transport
+        is_unreliable = transport == "datagram" or (transport == "own" and "unreliable_send" in adapter.faults)
         faults = adapter.faults if is_unreliable else adapter.named_faults
-        has_many_streams = casting.transport == "stream" and not casting.keeps_connections
+        has_many_streams = transport == "stream" and not self._cast.casting.keeps_connections
         self._may_reorder = "reordering" in (adapter.faults if has_many_streams else faults)
         self._repeating = self._random.choice((0.02, 0.1)) * ("duplication" in faults)
 
-    def _turn(self) -> None:
-        run, random = self._run, self._random
-        run.sim.at(run.sim.now + self._gap, self._turn)
+    def _draw_rates(self) -> None:
+        """Draws the chance that an action is tried in a turn. Timeouts that come often keep a protocol from working."""
+        random, stage = self._random, self._stage
+        unrest = random.choice((0.0, 0.01, 0.03, 0.1))
+        self._first_unrest = random.choice((unrest, 0.2))
+        self._rates: dict[str, float] = {}
+        steps = [(actor, rule) for actor in self._played for rule in stage.rules[actor]]
+        for rule in {rule.action.name: rule for _, rule in steps}.values():
+            action = rule.action
+            if is_crash(action) or action.is_declared_fault:
+                self._rates[action.name] = random.choice((0, 0, 0.01)) * (self._may_crash or not is_crash(action))
+            elif action.name in stage.disturbing:
+                self._rates[action.name] = unrest
+            elif action.kind == "action":
+                # The many variants of an action that only sends would crowd out all else.
+                is_chatty = not rule.writes and len(action.params) > 1
+                self._rates[action.name] = random.choice((1, 1, 1, 1, 0.3, 0.05)) * (0.2 if is_chatty else 1)
+            if action.fault == "restart":
+                self._rates[action.name] = 0.2
+        self._actions = [(actor, rule) for actor, rule in steps if self._rates.get(rule.action.name) is not None]
+
+    def _turn(self, gap: float) -> None:
+        run = self._run
+        is_stuck = len(run.applied) - self._progressed_at > PATIENCE
+        if is_stuck or len(run.applied) - self._lies.total() >= self._most_events:
+            run.schedule = replace(run.schedule, until=run.sim.now)
+            run.sim.stop()
+            return
         self._follow_real_node()
+        gap = self._gap if self._move() else min(gap * 1.3, LONGEST_GAP * self._scale)
+        is_silent = not self._planned and self._random.random() < self._silence  # so that the real node times out
+        run.sim.at(run.sim.now + (2 * self._scale if is_silent else gap), partial(self._turn, gap))
+
+    def _move(self) -> bool:
+        random = self._random
         if random.random() < 0.02:
             nodes = list(self._stage.roles)
-            self._slow = (random.choice(nodes), random.choice((self._real, *nodes))) if random.random() < 0.7 else None
-        if not run.sim.is_up(self._real):
-            if random.random() < 0.3:
-                run.add(0, "restart", self._real)
-        elif self._planned:
-            self._planned.popleft()()
-        elif random.random() < self._calling:
-            run.add(0, "client", self._real, random.getrandbits(30))
-        elif random.random() < self._crashing:
-            self._crash()
-        elif random.random() < self._repeating:
-            self._repeat()
-        elif self._liars and random.random() < self._lying / 8:
-            liar = random.choice(self._liars)
-            self._lie(liar, liar.invent())
-        else:
-            any(move() for move in random.sample((self._deliver, self._handle, self._act), 3))
+            self._slow = (random.choice(nodes), random.choice(nodes)) if random.random() < 0.6 else None
+        if not self._run.sim.is_up(self._real):
+            return random.random() < 0.3 and self._add("restart", self._real)
+        while self._planned:
+            if self._planned.popleft()():
+                return True
+        if random.random() < self._calling:
+            return self._add("client", self._real, random.getrandbits(30))
+        if random.random() < self._crashing:
+            return self._crash()
+        if random.random() < self._repeating:
+            return self._repeat()
+        if self._world.liars and random.random() < 0.05:
+            liar = self._liars[random.choice(self._world.liars)]
+            return self._lie(liar, liar.invent())
+        return any(move() for move in random.sample((self._deliver, self._deliver, self._handle, self._act), 4))
+
+    def _add(self, action: str, *arguments: Any) -> bool:
+        self._run.add(0, action, *arguments)
+        return True
 
     def _follow_real_node(self) -> None:
         """If the real node times out, so may the others: a view changes only with a quorum."""
         taken = self._run.played_steps
         for _, name in taken[self._followed :]:
-            if name in self._stage.disturbing and self._random.random() < self._herding:
-                self._plan_for_all(name)
+            self._held = {letter: awaited for letter, awaited in self._held.items() if awaited != name}
+            if name in self._stage.disturbing:
+                self._timeouts[self._real] += 1
+                self._plan_timeouts(name, self._timeouts[self._real])
+            else:
+                self._progressed_at = len(self._run.applied)
         self._followed = len(taken)
 
-    def _plan_for_all(self, name: str, but: str | None = None) -> None:
-        for actor in self._played:
-            for rule in (rule for rule in self._stage.rules[actor] if rule.action.name == name and actor != but):
-                self._planned.append(lambda actor=actor, rule=rule: self._try(actor, rule))  # type: ignore[misc]
+    def _plan_timeouts(self, name: str, number: int) -> None:
+        for actor, rule in self._actions if self._random.random() < self._herding else ():
+            if rule.action.name == name and self._timeouts[actor] < number:
+                self._planned.append(partial(self._try, actor, rule))
 
-    def _crash(self) -> None:
+    def _crash(self) -> bool:
         faults, random = self._run.adapter.faults, self._random
         is_power_loss = "power_loss" in faults and ("crash" not in faults or random.random() < 0.7)
         writes = random.choice((None, None, 0, 1, 2, 3)) if "crash_in_write" in faults else None
-        self._run.add(0, "power_loss" if is_power_loss else "kill", self._real, writes)
+        return self._add("power_loss" if is_power_loss else "kill", self._real, writes)
 
     # ---------------------------------------------------------------------------------------------- messages
 
     def _pick(self, actor: str) -> Letter | None:
-        letters = [letter for letter in self._world.list_next(actor) if (letter.sender, actor) != self._slow]
-        letters = [letter for letter in letters if (actor, letter) not in self._passed_over]
+        letters = [letter for letter in self._world.list_next(actor) if (actor, letter) not in self._passed_over]
+        if actor == self._real:
+            letters = [letter for letter in letters if not self._is_unmade(letter.message)]
         if not self._may_reorder:
             letters = list({letter.sender: letter for letter in reversed(letters)}.values())
-        if not letters:
-            return None
-        return letters[-1 - int(self._random.expovariate(0.3)) % len(letters)]
+        held = self._held if actor == self._real else ()
+        if actor == self._real and not self._timeouts[actor]:
+            letters = [letter for letter in letters if letter.message._name != self._blocked]
+        letters = [letter for letter in letters if (letter.sender, actor) != self._slow and letter not in held]
+        return letters[-1 - int(self._random.expovariate(0.3)) % len(letters)] if letters else None
 
-    def _list_handlers(self, actor: str, message: Rec) -> list[Rule]:
-        return [rule for rule in self._stage.rules[actor] if rule.action.message == message._name]
+    def _is_unmade(self, message: Rec) -> bool:
+        """Returns whether the program seems to have no messages of a type. One in a channel must leave it anyway."""
+        name = message._name
+        is_dropped = self._run.played["dropped", name] >= MOST_DROPPED and name not in self._cast.made_types
+        return is_dropped and name not in self._stage.answers and self._stage.messages[name].network != "fifo"
+
+    def _list_handlings(self, actor: str, message: Rec) -> Iterator[tuple[Rule, list[Outcome]]]:
+        """Yields each handler that an actor could take for a message, with some of its results."""
+        for rule in self._stage.rules[actor]:
+            handled = self._stage.handle(rule, self._world.state, message, actor)
+            if rule.action.message == message._name and (results := list(islice(handled, MOST_RESULTS))):
+                yield rule, results
+
+    def _is_ignored(self, message: Rec) -> bool:
+        """Returns whether the real node has handlers for a message, and none should take it now."""
+        return message._name in self._stage.handled[self._real] and not any(self._list_handlings(self._real, message))
 
     def _deliver(self) -> bool:
         random, letter = self._random, self._pick(self._real)
         if letter is None:
             return False
+        if self._followed and random.random() < self._holding:
+            # It comes when the node is back in a state like its present one, as a leader is in a later term.
+            self._held[letter] = random.choice(sorted({name for _, name in self._run.played_steps[-8:]}))
+            return False
+        is_ignored = self._is_ignored(letter.message)
         # A message that the node would ignore now is often kept for later, when it and its near misses matter.
-        handlers = self._list_handlers(self._real, letter.message)
-        results = (
-            one for rule in handlers for one in self._stage.handle(rule, self._world.state, letter.message, self._real)
-        )
-        if handlers and self._may_reorder and random.random() < 0.7 and next(results, None) is None:
+        if is_ignored and self._may_reorder and random.random() < 0.85:
             return False
-        liars = [liar for liar in self._liars if letter.message._name in liar.types]
-        own = [liar for liar in liars if liar.name == letter.sender]
-        if liars and random.random() < self._lying * (1.5 if own else 0.5) and self._lies < MOST_LIES:
-            liar = random.choice(own or liars)
-            return self._lie(liar, liar.distort(letter.message))
-        self._run.add(0, "deliver", letter.sender, self._world.known[letter.message])
-        return True
-
-    def _lie(self, liar: Liar, message: Rec) -> bool:
-        if self._lies >= MOST_LIES or not self._world.can_forge(message):
+        if not is_ignored and not letter.is_lie and self._plan_lies(letter):
+            self._planned.popleft()()
+            return True
+        is_withheld = letter.sender in self._world.liars and letter.message._name in self._withheld
+        if is_withheld and self._stage.messages[letter.message._name].network != "fifo":
+            self._passed_over.add((self._real, letter))
             return False
-        self._lies += 1
-        literal = repr(to_plain(message, self._stage.messages[message._name].type))
-        self._run.add(0, "lie", liar.name, text(message), literal)
-        if self._random.random() < 0.15:
-            self._planned.append(lambda: self._lie(liar, message))
-        return True
+        return self._add("deliver", letter.sender, self._world.known[letter.message])
 
-    def _repeat(self) -> None:
+    def _repeat(self) -> bool:
         actor = self._random.choice((self._real, self._random.choice(self._played)))
         if not (earlier := self._world.received[actor]):
-            return
+            return False
         letter = earlier[-1 - int(self._random.expovariate(self._random.choice((0.5, 0.05)))) % len(earlier)]
         if actor == self._real:
-            self._run.add(0, "deliver", letter.sender, self._world.known[letter.message])
-        else:
-            self._try_handlers(actor, letter)
+            return self._add("deliver", letter.sender, self._world.known[letter.message])
+        return self._try_handlers(actor, letter)
 
     def _handle(self) -> bool:
         for actor in self._random.sample(self._played, len(self._played)):
-            if (letter := self._pick(actor)) is not None:
-                if self._try_handlers(actor, letter):
-                    return True
-                is_in_channel = self._stage.messages[letter.message._name].network == "fifo"
-                if not is_in_channel and (not self._may_reorder or self._random.random() < 0.2):
-                    self._passed_over.add((actor, letter))
+            if (letter := self._pick(actor)) is None:
+                continue
+            if self._try_handlers(actor, letter):
+                return True
+            is_in_channel = self._stage.messages[letter.message._name].network == "fifo"
+            if not is_in_channel and (letter.is_lie or not self._may_reorder or self._random.random() < 0.1):
+                self._passed_over.add((actor, letter))
         return False
 
     def _try_handlers(self, actor: str, letter: Letter) -> bool:
-        handlers = self._list_handlers(actor, letter.message)
-        for rule in self._random.sample(handlers, len(handlers)):
-            if results := list(
-                islice(self._stage.handle(rule, self._world.state, letter.message, actor), MOST_RESULTS)
-            ):
-                described = self._world.known[letter.message]
-                self._run.add(0, "play", actor, rule.action.name, described, self._random.randrange(len(results)))
-                return True
-        return False
+        if not (handlings := list(self._list_handlings(actor, letter.message))):
+            return False
+        rule, results = self._random.choice(handlings)
+        described = self._world.known[letter.message]
+        return self._add("play", actor, rule.action.name, described, self._random.randrange(len(results)))
+
+    # -------------------------------------------------------------------------------------------------- lies
+
+    def _plan_lies(self, letter: Letter) -> bool:
+        """Plans near misses of a message that the real node would take now. Returns whether there are any."""
+        random, world, message = self._random, self._world, letter.message
+        able = [name for name, liar in self._liars.items() if world.may_lie(name) and message._name in liar.types]
+        is_its_turn = world.liars or message._name == self._awaited or len(self._run.applied) > self._most_events * 0.6
+        if not able or not is_its_turn or random.random() >= self._lying[message._name]:
+            return False
+        occasion = (with_fields(message, {"from": None}), self._followed)
+        if occasion in self._distorted:
+            return False
+        self._distorted.add(occasion)
+        is_own = letter.sender in able and (bool(world.liars) or random.random() < 0.65)
+        liar = self._liars[letter.sender if is_own else random.choice([n for n in able if n != letter.sender] or able)]
+        copies = liar.list_copies(message)
+        # If only the true sender may send it, as with a leader's proposal, other changes make no difference.
+        is_open = not copies or not all(map(self._is_ignored, copies))
+        number = min(MOST_MISSES, round(MISSES_OF_A_PART * liar.count_parts(message))) if is_open else 1
+        misses = liar.list_near_misses(message, number)
+        true = partial(self._add, "deliver", letter.sender, world.known[message])
+        if message._name in self._stage.handled[self._real]:
+            # A lie that the role takes may end the occasion, so those that it refuses come first.
+            taken = [lie for lie in (*copies, *misses) if not self._is_ignored(lie)]
+            refused = [partial(self._lie, liar, lie) for lie in (*copies, *misses) if lie not in taken]
+            rivals = [true, *(partial(self._lie, liar, lie) for lie in random.sample(taken, min(2, len(taken))))]
+            self._planned += [*refused, *(rivals if random.random() < 0.6 else reversed(rivals))]
+        else:
+            # A vote counts only with others. The wrong ones must not always come with the right one.
+            lies = [*misses, *copies * (message._name not in self._withheld)]
+            self._planned += [partial(self._lie, liar, lie) for lie in random.sample(lies, len(lies))]
+        return bool(self._planned)
+
+    def _lie(self, liar: Liar, message: Rec) -> bool:
+        is_exhausted = self._lies[message._name] >= MOST_LIES or self._is_unmade(message)
+        if is_exhausted or not self._world.can_forge(liar.name, message):
+            return False
+        self._lies[message._name] += 1
+        if message._name not in self._stage.handled[self._real] and self._random.random() < 0.3:
+            self._planned.append(partial(self._lie, liar, message))  # a vote may be counted twice
+        literal = repr(to_plain(message, self._stage.messages[message._name].type))
+        return self._add("lie", liar.name, text(message), literal)
 
     # ----------------------------------------------------------------------------------------------- actions
 
     def _act(self) -> bool:
         random = self._random
-        if self._state is not self._world.state:
-            self._state, self._disabled = self._world.state, set()
-        steps = [(actor, rule) for actor in self._played for rule in self._stage.rules[actor]]
-        steps = [step for step in steps if step not in self._disabled and step[1].action.name in self._rates]
-        for actor, rule in random.sample(steps, min(TRIES, len(steps))):
+        for actor, rule in random.sample(self._actions, len(self._actions)):
             name = rule.action.name
-            # Nothing happens until the first timeout, so that one comes soon.
-            if random.random() >= (self._rates[name] if self._world.known or is_crash(rule.action) else 0.1):
+            is_disturbing = name in self._stage.disturbing
+            # In many protocols nothing happens until the first timeout.
+            if random.random() >= (
+                self._first_unrest if is_disturbing and not self._world.known else self._rates[name]
+            ):
+                continue
+            if is_disturbing and self._is_ahead(actor):
+                continue
+            read = self._stage.list_read(rule, self._world.state, actor)
+            if self._disabled.get((actor, rule)) == read:
                 continue
             if self._try(actor, rule):
-                if name in self._stage.disturbing and random.random() < self._herding:
-                    self._plan_for_all(name, but=actor)
+                if is_disturbing:
+                    self._disturbed_at = self._followed
+                    self._plan_timeouts(name, self._timeouts[actor])
                 return True
-            self._disabled.add((actor, rule))
+            self._disabled[actor, rule] = read
         return False
+
+    def _is_ahead(self, actor: str) -> bool:
+        """Played nodes that leave the real one far behind test little, so they mostly wait for it."""
+        is_ahead = self._timeouts[actor] > self._timeouts[self._real] and self._herding == 1
+        return (is_ahead or self._disturbed_at == self._followed) and self._random.random() < 0.95
 
     def _try(self, actor: str, rule: Rule) -> bool:
         stage, state = self._stage, self._world.state
@@ -221,17 +330,17 @@ class Director:
         for given in islice(self._draw_arguments(rule, own), MOST_TRIED):
             results = list(islice(stage.take(rule, state, given), MOST_RESULTS))
             choice = self._random.randrange(len(results) or 1)
-            if results and self._is_new(rule, results[choice].state, results[choice].sent):
-                self._run.add(0, "play", actor, rule.action.name, ", ".join(map(text, given[len(own) :])), choice)
-                return True
+            if results and self._is_new(rule, results[choice]):
+                self._timeouts[actor] += rule.action.name in stage.disturbing
+                return self._add("play", actor, rule.action.name, ", ".join(map(text, given[len(own) :])), choice)
         return False
 
-    def _is_new(self, rule: Rule, after: Any, sent: tuple[Rec, ...]) -> bool:
+    def _is_new(self, rule: Rule, outcome: Outcome) -> bool:
         """A step that only sends a message again is seldom worth a turn."""
         slots, before = self._stage.slots, self._world.state
-        has_changed = any(getattr(after, slots[name]) != getattr(before, slots[name]) for name in rule.writes)
-        is_resent = bool(sent) and self._random.random() < self._repeating + 0.02 * (rule.action.role is not None)
-        return has_changed or is_resent or any(message not in self._world.known for message in sent)
+        has_changed = any(getattr(outcome.state, slots[name]) != getattr(before, slots[name]) for name in rule.writes)
+        is_resent = bool(outcome.sent) and self._random.random() < self._repeating
+        return has_changed or is_resent or any(message not in self._world.known for message in outcome.sent)
 
     def _draw_arguments(self, rule: Rule, given: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
         if len(given) == len(rule.action.params):

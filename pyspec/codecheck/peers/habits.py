@@ -11,7 +11,7 @@ from random import Random
 
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.injecting.nemesis import Nemesis
-from pyspec.codecheck.peers.director import TURNS
+from pyspec.codecheck.peers.director import LONGEST
 from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Casting, Schedule, Transport
 from pyspec.inference.keys import OtherKeys
@@ -19,25 +19,15 @@ from pyspec.sim.net.sockets import EPHEMERAL_PORTS
 from pyspec.sim.records import AcceptedStream, DatagramRead
 
 LOOK, MOST_STEPS = 10, 1_000  # of the look, in time scales and in steps
-#: The time from one turn of the director to the next, in time scales. With the first, played nodes outrun the program's
-#: timers. With the last, those fire between most messages.
-GAPS = (0.005, 0.01, 0.02, 0.02, 0.05)
 
 
 def plan_played_runs(adapter: Adapter, seed: int, timescales: Sequence[float]) -> Iterator[Schedule]:
     """Yields schedules without events, in which the nodes take turns at being the real one. Raises SpecError."""
-    assert adapter.stage is not None
     random = Random(f"{seed} played")
     castings = adapter.isolation.call(partial(_look, adapter, max(timescales)))
     for number in count(seed):
-        casting = castings[number % len(castings)]
-        liars: list[str] = []
-        for role, most in adapter.stage.liars.items():
-            others = [node for node in adapter.nodes if adapter.roles[node] == role and node != casting.real]
-            liars += random.sample(others, min(most, len(others)))
         timescale = random.choice(timescales)
-        until = timescale * TURNS * random.choice(GAPS)
-        yield Schedule(random.getrandbits(30), timescale, until, casting=replace(casting, liars=tuple(liars)))
+        yield Schedule(random.getrandbits(30), timescale, LONGEST * timescale, casting=castings[number % len(castings)])
 
 
 def _look(adapter: Adapter, timescale: float) -> list[Casting]:
@@ -75,5 +65,5 @@ def _look(adapter: Adapter, timescale: float) -> list[Casting]:
         if run.sim.has_own_transport or not (listening or dialed):
             transport = "own"
         keeps = not streams or max(streams.values()) > 1
-        castings.append(Casting(node, (), transport, port, in_place, keeps, key))
+        castings.append(Casting(node, transport, port, in_place, keeps, key))
     return castings

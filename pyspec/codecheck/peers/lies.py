@@ -28,27 +28,53 @@ class Liar:
         self._world, self._random = world, random
         self._stage = world.stage
         self.name = name
+        self._way: list[str] = []  # the fields and the changes by which the latest lie was made
         self._atom = self._stage.atoms[name]
         senders = {name: dict(info.type.fields).get("from") for name, info in self._stage.messages.items()}
         own = (name for name, of in senders.items() if isinstance(of, ty.Sort) and of.name == self._atom.type)
         #: The types of message that it can send, and that the real node has a use for.
         self.types = [name for name in own if name in self._stage.wanted[world.real]]
 
-    def distort(self, message: Rec) -> Rec:
+    def count_parts(self, value: Any) -> int:
+        """Returns at how many places a value can be changed."""
+        return 1 + sum(map(self.count_parts, list_parts(value)))
+
+    def list_copies(self, message: Rec) -> list[Rec]:
+        """Returns another node's message in the liar's name: with its signed fields as they are, and signed anew."""
+        copy = self._address(message)
+        return [] if copy == message else list(dict.fromkeys((copy, self._sign_parts(copy, message))))
+
+    def list_near_misses(self, message: Rec, most: int) -> list[Rec]:
+        """Returns lies that can be forged, and that differ from a message in different ways."""
+        lies: dict[tuple[str, ...], Rec] = {}
+        for _ in range(8 * most):
+            self._way = []
+            lie = self._distort(message)
+            if lie != self._address(message) and lie not in lies.values() and self._world.can_forge(self.name, lie):
+                lies.setdefault(tuple(self._way), lie)
+            if len(lies) == most:
+                break
+        return list(lies.values())
+
+    def _distort(self, message: Rec) -> Rec:
         """Returns a message to the real node that is like another."""
         of = self._stage.messages[message._name].type
         lie = self._address(message)
-        # Another node's message in the liar's name is a lie already, such as a proposal of one who is no leader.
-        for _ in range(self._random.choice((0, 0, 1, 1, 1, 2) if lie != message else (1, 1, 1, 2))):
+        for _ in range(self._random.choice((1, 1, 1, 1, 1, 2))):
             lie = self._change_field(lie, of)
-        return self._sign_parts(lie, message) if self._random.random() < 0.5 else lie
+        if self._random.random() < 0.5 and (signed := self._sign_parts(lie, message)) != lie:
+            self._way.append("signed anew")
+            return signed
+        return lie
 
     def invent(self) -> Rec:
         """Returns any message to the real node."""
         name = self._random.choice(self.types)
         earlier = self._world.records[name]
+        if earlier and self._random.random() < 0.2:
+            return self._address(self._pick_recent(earlier))
         if earlier and self._random.random() < 0.7:
-            return self.distort(self._pick_recent(earlier))
+            return self._distort(self._pick_recent(earlier))
         return self._address(self._make_record(self._stage.messages[name].type))
 
     def _address(self, message: Rec) -> Rec:
@@ -72,7 +98,8 @@ class Liar:
         fields = [(name, kind) for name, kind in of.fields if not (of.message and name in ("from", "to"))]
         if not fields:
             return value
-        name, kind = self._random.choice(fields)
+        [(name, kind)] = self._random.choices(fields, [self.count_parts(value[name]) ** 0.7 for name, _ in fields])
+        self._way.append(name)
         return with_fields(value, {name: self._change(value[name], kind)})
 
     def _change(self, value: Any, of: ty.Type) -> Any:
@@ -80,16 +107,19 @@ class Liar:
         match of:
             case ty.Range():
                 near = [value + step for step in (-1, -1, 1, 1, -2, 2)]
-                return random.choice([one for one in near if bound(of.lo) <= one <= bound(of.hi)] or [value])
+                other = random.choice([one for one in near if bound(of.lo) <= one <= bound(of.hi)] or [value])
+                self._way.append("more" if other > value else "less")
+                return other
             case ty.Option() if value is None:
                 return self._make(of.item)
             case ty.Option():
-                return None if random.random() < 0.25 else self._change(value, of.item)
+                return None if random.random() < 0.15 else self._change(value, of.item)
             case ty.Record() if of.name in self._stage.signed:
-                if random.random() < 0.4:
-                    return self._make(of)
                 own = with_fields(value, {"from": self._atom})
-                return own if own != value and random.random() < 0.4 else self._change_field(own, of)
+                if random.random() < (0.15 if own == value else 0.3):
+                    return self._make(of)
+                self._way.append("own" if own == value else "another's")
+                return own if own != value and random.random() < 0.3 else self._change_field(own, of)
             case ty.Record():
                 return self._make(of) if random.random() < 0.15 else self._change_field(value, of)
             case ty.Union() if random.random() < 0.6:
@@ -109,8 +139,9 @@ class Liar:
             return [self._make(of) for _ in range(self._random.randint(1, MOST_ITEMS))]
         # The liar can sign only its own entry of a certificate anew, so that one is changed most often.
         own = [item for item in items if isinstance(item, Rec) and self._atom in item._values]
-        at = items.index(self._random.choice(own if own and self._random.random() < 0.4 else items))
-        match self._random.choice(("drop", "drop", "change", "change", "change", "add", "clear", "double")):
+        at = items.index(self._random.choice(own if own and self._random.random() < 0.6 else items))
+        self._way.append(self._random.choice(("drop", "add", "clear", "double", "double", *["change"] * 6)))
+        match self._way[-1]:
             case "drop":
                 del items[at]
             case "change":

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -24,7 +23,8 @@ from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.values import Rec
 
 #: The value of a bound whose range is listed. A run ends when the real node comes near it.
-SIZE = 16
+SIZE = 12
+MOST_SETS = 4096  # that one choice may build
 
 
 class Outcome(NamedTuple):
@@ -46,8 +46,9 @@ class Stage:
         # A guessed bound that may be a real limit keeps its value: a played node must not go beyond it.
         instances = checker.instances.keeping(checker.instances.doubtful)
         spec = as_nodes_run_it(instances.actions_only)
-        instance = instances.instance(spec, instances.sizes(instances.enumerated(spec), {}, SIZE))
+        instance = instances.instance(spec, instances.sizes(instances.enumerated(instances.actions_only), {}, SIZE))
         self.model = flat_model(instance)
+        _limit_subsets(self.model.space["rt"])
         self.spec = instance.spec
         self.slots = self.model.attributes
         constants: Mapping[str, Any] = instance.constants
@@ -63,7 +64,10 @@ class Stage:
         self.signed = {info.type.name for info in checker.spec.messages if info.signed}
         self.initial = self.model.initial()
         self._network = Network(self.model, set(), self.atoms)
+        self._pools = {info.var for info in self.spec.messages}
         self._channels = {self.slots[var.name] for var in self.spec.vars if var.kind == "channel"}
+        #: Whether a step has needed more than the model holds, since a caller reset this.
+        self.has_overflowed = False
         self.rules: dict[str, list[Rule]] = {actor: [] for actor in (*roles, ENVIRONMENT)}
         for action in self.spec.actions:
             nodes = [node for node, atom in self.atoms.items() if atom.type == sorts.get(action.role or "")]
@@ -141,13 +145,19 @@ class Stage:
         except EvaluationError:
             return []
 
+    def list_read(self, rule: Rule, state: Any, actor: str) -> list[Any]:
+        """Returns the values on which the steps of an actor by an action depend."""
+        values = ((name, getattr(state, self.slots[name])) for name in rule.access.reads)
+        is_whole = rule.access.foreign.__contains__
+        return [value if is_whole(name) or name in self._pools else value[self.atoms[actor]] for name, value in values]
+
     def name_actor(self, actor: str) -> tuple[Any, ...]:
         """Returns the arguments with which each action of an actor begins."""
         return () if actor == ENVIRONMENT else (self.atoms[actor],)
 
     def take(self, rule: Rule, state: Any, given: tuple[Any, ...]) -> Iterator[Outcome]:
         """Yields the results of an action. Its channels are emptied: the callers keep track of their messages."""
-        with suppress(EvaluationError):  # a step that fails has no result
+        try:
             for after in self.model.run(rule.action.name)(state, *given):
                 sent = self._network.sent(after)
                 if sent:
@@ -155,6 +165,8 @@ class Stage:
                     for slot in self._channels:
                         setattr(after, slot, getattr(self.initial[0], slot))
                 yield Outcome(after, sent)
+        except EvaluationError as problem:  # a step that fails has no result
+            self.has_overflowed |= problem.kind in ("range", "capacity")
 
     def list_deliveries(self, rule: Rule, state: Any, message: Rec, actor: str) -> Iterator[tuple[Any, Any]]:
         """Yields the state and the arguments with which a handler takes a message."""
@@ -164,6 +176,13 @@ class Stage:
         """Yields the results of a handler."""
         for start, given in self.list_deliveries(rule, state, message, actor):
             yield from self.take(rule, start, given)
+
+
+def _limit_subsets(runtime: Any) -> None:
+    """A run has far more messages than a model, and one step must not take minutes to try their subsets."""
+    search = runtime.search_subsets
+    runtime.search_subsets = lambda items, most, *tests: search(items, min(most, MOST_SETS), *tests)
+    runtime.subsets = lambda items: frozenset(search(items, MOST_SETS, lambda _: True, lambda *_: True))
 
 
 def is_crash(action: core.Action) -> bool:

@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 
 from pyspec.codecheck.peers.stage import Outcome, Stage
 from pyspec.codecheck.peers.values import list_records
-from pyspec.codecheck.schedule import Casting
 from pyspec.inference.patterns import text
 from pyspec.inference.stepper import ENVIRONMENT, Rule
 from pyspec.model.data.values import Rec
@@ -40,8 +39,9 @@ class Letter:
 class World:
     """`waiting` has the letters that each actor has yet to receive, the oldest first, and `received` the others."""
 
-    def __init__(self, stage: Stage, casting: Casting, seed: int) -> None:
-        self.stage, self.real, self.liars = stage, casting.real, casting.liars
+    def __init__(self, stage: Stage, real: str, seed: int) -> None:
+        self.stage, self.real = stage, real
+        self.liars: list[str] = []  # a node counts as Byzantine from its first lie on
         self.state = stage.initial[seed % len(stage.initial)]
         self.waiting: dict[str, list[Letter]] = {actor: [] for actor in stage.rules}
         self.received: dict[str, list[Letter]] = {actor: [] for actor in stage.rules}
@@ -75,18 +75,26 @@ class World:
 
     def lie(self, liar: str, message: Rec) -> bool:
         """Sends a forged message, unless it needs a signature that the liar lacks."""
-        if not self.can_forge(message):
+        if not self.can_forge(liar, message):
             return False
+        self.liars += [liar] * (liar not in self.liars)
         self.state = self.stage.post(self.state, [message])
         asked = [request for (actor, _), request in self._requests.items() if actor == liar]
         is_answer = bool(asked) and message._name in self.stage.answers
         self.post(Letter(message, liar, asked[-1] if is_answer else None, is_lie=True), self.waiting)
         return True
 
-    def can_forge(self, message: Rec) -> bool:
-        """Returns whether each signed message inside one was sent, or is a liar's."""
+    def may_lie(self, node: str) -> bool:
+        """Returns whether a node is Byzantine, or its role has room for one more that is."""
+        roles = self.stage.roles
+        known = sum(roles[liar] == roles[node] for liar in self.liars)
+        return node in self.liars or (node != self.real and known < self.stage.liars.get(roles[node], 0))
+
+    def can_forge(self, liar: str, message: Rec) -> bool:
+        """Returns whether a node may lie, and each signed message inside this one was sent, or is a liar's."""
         signed = (inner for inner in list_records(message) if inner._name in self.stage.signed)
-        return all(inner in self.known or str(inner["from"]) in self.liars for inner in signed)
+        signers = (liar, *self.liars)
+        return self.may_lie(liar) and all(inner in self.known or str(inner["from"]) in signers for inner in signed)
 
     def list_next(self, actor: str) -> list[Letter]:
         """Returns the waiting letters that an actor can receive now: of each channel, only the first."""

@@ -51,9 +51,7 @@ def describe_casting(adapter: Adapter, schedule: Schedule) -> tuple[str, ...]:
     """Returns lines on who played, and on the variants without which they could not have sent those messages."""
     casting, checker = schedule.casting, adapter.checker
     assert casting is not None and checker is not None
-    liars = [
-        liar for liar in casting.liars if any(e.action == "lie" and e.arguments[0] == liar for e in schedule.events)
-    ]
+    liars = sorted({event.arguments[0] for event in schedule.events if event.action == "lie"})
     lied = f", and {', '.join(liars)} lied" if liars else ""
     lines = [f"only {casting.real} ran the program; the specification played the others{lied}"]
     variants = {decl.name for decl in checker.spec.consts if decl.is_variant}
