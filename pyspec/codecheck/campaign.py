@@ -115,7 +115,7 @@ def conclude(
     if totals.failed is not None:  # before shrinking, which a file that outlives its run would mislead
         notes = earlier_runs.explain_failure(adapter, trial.schedule, has_own_state=bool(trial.reach.own_state))
     found = _explained(adapter, trial, on_shrink)
-    if found.kind in ("rejected", "unknown"):
+    if found.kind in ("rejected", "unknown") and trial.schedule.casting is None:
         notes += _suggest_followers(adapter, trial)
     return findings(adapter, totals, timescales, replace(found, reason=(*found.reason, *notes)))
 

@@ -130,6 +130,7 @@ class Casting:
     port: int
     answers_in_place: bool  # an answer goes to the connection or the address from which its request came
     keeps_connections: bool  # a connection carries more than one message
+    aimed: tuple[str, ...]  # the types of message without a receiver that the program sends to only some nodes
     key: str | None = None  # with `view_by_key`: the one that is played, as a Python literal
 
     def read_key(self) -> Any:
@@ -176,7 +177,7 @@ class Schedule:
             "seed": self.seed,
             "timescale": self.timescale,
             "until": self.until,
-            **({"casting": asdict(self.casting)} if self.casting else {}),
+            **({"casting": asdict(self.casting) | {"aimed": list(self.casting.aimed)}} if self.casting else {}),
             "events": events,
         }
 
@@ -223,9 +224,9 @@ def _parsed(data: Any, names: Mapping[str, Collection[str]]) -> Schedule:
 
 def _read_casting(data: Any, names: Mapping[str, Collection[str]]) -> Casting:
     try:
-        casting = Casting(**data)
+        casting = Casting(**data | {"aimed": tuple(map(str, data["aimed"]))})
         casting.read_key()
-    except TypeError, ValueError, SyntaxError:
+    except TypeError, KeyError, ValueError, SyntaxError:
         raise ValueError("`casting` is invalid") from None
     has_nodes = _is("node", casting.real, names)
     if not has_nodes or casting.transport not in get_args(Transport) or not _is("count", casting.port, names):

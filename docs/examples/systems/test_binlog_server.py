@@ -20,6 +20,11 @@ class TestBinlog:
         kind, _, fields = json.loads(data)
         return {"_": kind.title(), "position": fields["position"]}
 
+    def make_message(self, sender, receiver, message, request):
+        kind = message.pop("_").lower()
+        statement = {"statement": "INSERT"} if kind == "event" else {}
+        return json.dumps([kind, sender, message | statement]).encode() if kind in ("event", "ack") else None
+
     def client(self, node, random):
         if node.source == node.name:
             node.write("INSERT")

@@ -20,6 +20,12 @@ class TestDottedStore:
         fields = json.loads(data)[2]
         return {"_": "State", "_key": fields["key"], "siblings": fields["siblings"]}
 
+    def make_message(self, sender, receiver, message, request):
+        if message["_"] != "State":
+            return None  # a context goes to a client
+        siblings = [one | {"value": "x", "dot": list(one["dot"].values())} for one in message["siblings"]]
+        return json.dumps(["state", sender, {"key": message["_key"], "siblings": siblings}]).encode()
+
     def client(self, node, random):
         key = random.choice("ab")
         if key not in self.contexts or random.random() < 0.5:

@@ -25,6 +25,12 @@ class TestGalera:
             return {"_": "Submit", **show(fields)}
         return {"_": "Ordered", "seqno": fields["seqno"]} if kind == "ordered" else None
 
+    def make_message(self, sender, receiver, message, request):
+        kind = message.pop("_").lower()
+        write_set = message.get("write_set", message)
+        write_set["writes"] = dict.fromkeys(write_set.pop("rows"), 1)
+        return json.dumps([kind, sender, message]).encode()
+
     async def client(self, node, random):
         snapshot, data = node.begin()
         await asyncio.sleep(random.random())

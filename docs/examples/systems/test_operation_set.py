@@ -7,6 +7,9 @@ import pyspec
 
 @pyspec.implements("crdt_op_nodes", Element=["x", "y"], then=[], client_only=["add", "remove"])
 class TestOperationSet:
+    def __init__(self):
+        self.tags = {}  # that the program has drawn, by site, number and element
+
     async def start(self, me):
         return await Site(me.name, me.addresses, me.folder).start()
 
@@ -15,9 +18,19 @@ class TestOperationSet:
 
     def view_message(self, sender, receiver, data):
         kind, _, fields = json.loads(data)
+        if kind == "operation" and fields["change"] == "added":
+            self.tags[sender, fields["clock"][sender], fields["element"]] = fields["tags"][0]
         if kind == "operation":
             return {"_": "Operation"} | {name: fields[name] for name in ("change", "element", "clock")}
         return None
+
+    def make_message(self, sender, receiver, message, request):
+        change, element, clock = message["change"], message["element"], message["clock"]
+        dots = [(site, count) for site in clock for count in range(1, clock[site] + 1)]
+        dots = [(sender, clock[sender])] if change == "added" else dots
+        tags = [self.tags.get((*dot, element), str((*dot, element))) for dot in dots]
+        fields = {"change": change, "element": element, "tags": tags, "clock": clock}
+        return json.dumps(["operation", sender, fields]).encode()
 
     def client(self, node, random):
         action, element = random.choice(["add", "remove"]), random.choice("xy")

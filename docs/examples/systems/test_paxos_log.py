@@ -28,5 +28,8 @@ class TestPaxosLog:
         kind, _, fields = json.loads(data)
         return {"_": kind.title(), "_key": fields.pop("slot"), **fields}
 
+    def make_message(self, sender, receiver, message, request):
+        return json.dumps([message.pop("_").lower(), sender, {"slot": message.pop("_key"), **message}]).encode()
+
     def client(self, node, random):
         node.append(random.choice("xy"))

@@ -18,5 +18,8 @@ class TestPaxos:
         kind, _, fields = json.loads(data)
         return {"_": kind.title(), **fields}
 
+    def make_message(self, sender, receiver, message, request):
+        return json.dumps([message.pop("_").lower(), sender, message]).encode()
+
     def client(self, node, random):
         node.propose(random.choice("xy"))

@@ -25,6 +25,12 @@ class TestRedlock:
         kind, _, fields = json.loads(data)
         return {"_": kind.title(), "token": self.number(fields["token"], sender)}
 
+    def make_message(self, sender, receiver, message, request):
+        numbered = tuple(message["token"].values())
+        token = next((token for token in self.tokens if self.tokens[token] == numbered), str(numbered))
+        self.tokens[token] = numbered
+        return json.dumps([message["_"].lower(), sender, {"token": token}]).encode()
+
     async def client(self, node, random):
         if isinstance(node, Client):
             await node.work(random.uniform(1, 3))

@@ -1,3 +1,5 @@
+import json
+
 from replica_set_member import Member
 
 import pyspec
@@ -13,6 +15,20 @@ class TestReplicaSet:
     def view(self, node):
         election = {"term": node.term, "voted_for": node.voted_for, "mode": node.mode}
         return election | {"oplog": [term for term, _ in node.oplog], "commit": node.commit}
+
+    def view_message(self, sender, receiver, data):
+        kind, _, fields = json.loads(data)
+        if kind == "request_vote":
+            return {"_": "RequestVote", "term": fields["term"], **dict(zip(("last", "length"), fields["optime"]))}
+        return {"_": "Vote", "term": fields["term"], "choice": receiver} if kind == "vote" else None
+
+    def make_message(self, sender, receiver, message, request):
+        if message["_"] == "RequestVote":
+            fields = {"term": message["term"], "optime": [message["last"], message["length"]]}
+            return json.dumps(["request_vote", sender, fields]).encode()
+        if message["_"] == "Vote" and message["choice"] == receiver:
+            return json.dumps(["vote", sender, {"term": message["term"]}]).encode()
+        return None  # the program pulls its oplog in pieces, where the specification sends it whole
 
     def client(self, node, random):
         node.write(random.choice("xy"))

@@ -16,6 +16,11 @@ class TestStateSet:
     def view_message(self, sender, receiver, data):
         return {"_": "State", "store": json.loads(data)[2]}
 
+    def make_message(self, sender, receiver, message, request):
+        store = message["store"]
+        entries = [[entry["item"], list(entry["dot"].values())] for entry in store["entries"]]
+        return json.dumps(["state", sender, {"entries": entries, "context": store["context"]}]).encode()
+
     def client(self, node, random):
         action, element = random.choice(["add", "remove"]), random.choice("xy")
         pyspec.asks_for(action, element)

@@ -17,6 +17,10 @@ class TestXdcr:
         documents = json.loads(data)[2]["documents"]
         return [{"_": "Mutation", "_key": name, **document} for name, document in documents.items()]
 
+    def make_message(self, sender, receiver, message, request):
+        document = {name: message[name] for name in ("cas", "rev", "value")}
+        return json.dumps(["mutations", sender, {"documents": {message["_key"]: document}}]).encode()
+
     def client(self, node, random):
         name, value = random.choice("ab"), random.choice(["x", "y", None])
         pyspec.asks_for("write", value, key=name)

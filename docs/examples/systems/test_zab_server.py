@@ -1,4 +1,5 @@
 import json
+import re
 
 from zab_server import Server
 
@@ -17,6 +18,14 @@ class TestZab:
     def view_message(self, sender, receiver, data):
         kind, _, fields = json.loads(data)
         return None if kind == "commit" else {"_": kind.title().replace("_", ""), **fields}
+
+    def make_message(self, sender, receiver, message, request):
+        kind = re.sub(r"\B([A-Z])", r"_\1", message.pop("_")).lower()
+        if "history" in message:
+            message["history"] = [list(txn.values()) for txn in message["history"]]
+        if "txn" in message:
+            message["txn"] = list(message["txn"].values())
+        return json.dumps([kind, sender, message]).encode()
 
     def client(self, node, random):
         value = random.choice("xy")

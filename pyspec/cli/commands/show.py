@@ -34,7 +34,6 @@ def command(
 ) -> int:
     """Print a summary of a specification, its desugared form (--core), or its model in Python (--python)."""
     from pyspec.cli.output.text_warnings import show_warnings
-    from pyspec.lang.queries.locality import list_obstacles
     from pyspec.lang.queries.unparse import spec_lines
     from pyspec.run.search.warnings import report_warnings_aside
 
@@ -58,6 +57,7 @@ def command(
 
 def summary(spec: core.Spec) -> Iterator[str]:
     """Yields the lines of a specification's summary."""
+    from pyspec.lang.queries.locality import list_obstacles
     from pyspec.lang.queries.unparse import const_text, record_text, type_text
 
     yield f"protocol {spec.name}"

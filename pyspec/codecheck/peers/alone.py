@@ -14,6 +14,7 @@ import heapq
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cache
 from itertools import count
 from typing import Any
 
@@ -27,7 +28,8 @@ from pyspec.inference.wire import matches
 from pyspec.model.data.values import Rec
 
 #: Evaluations of steps: in the quick search of one moment, and in all full searches of a run, which is some seconds.
-QUICK_EFFORT, FULL_EFFORT = 2_000, 300_000
+QUICK_EFFORT, FULL_EFFORT = 10_000, 150_000
+RECENT = 6  # moments, in which a wrong choice of the quick search most often lies
 MOST_FOLLOWED = 12  # of the states that a full search has found, with which the quick one goes on
 
 
@@ -94,6 +96,7 @@ class AloneJudge:
         self._listed = 1  # so many of the moments have all their candidates
         self._past: dict[tuple[Any, ...], Candidate] = {}  # each state that the node may have been in
         self._idle: dict[tuple[Any, ...], set[tuple[Rule, Rec]]] = defaultdict(set)  # handlers that do nothing there
+        self._write = cache(repr)
         self._effort = 0
         self._full_effort = FULL_EFFORT
 
@@ -145,19 +148,24 @@ class AloneJudge:
     def _search_fully(self, moment: Moment) -> list[Candidate]:
         self._effort = self._full_effort
         try:
-            for at in range(self._listed, len(self.moments)):
-                past = self.moments[at]
-                is_still = past.view is self.moments[at - 1].view and not past.has_crashed
-                found = self._explore(self._list_starts(past, at), past, 0 if is_still else past.events)
-                past.candidates = self._merge([*past.candidates, *found])
-                self._remember(past.candidates)
-                self._listed = at + 1
-            self._excuse_late_sends(moment)
-            starts = self._list_starts(moment, len(self.moments))
-            last = next(self._explore(starts, moment, moment.events + 1), None)
-            return [last] if last else []
+            for first in dict.fromkeys((max(self._listed, len(self.moments) - RECENT), self._listed)):
+                self._list_candidates(first)
+                self._excuse_late_sends(moment)
+                starts = self._list_starts(moment, len(self.moments))
+                if last := next(self._explore(starts, moment, moment.events + 1), None):
+                    return [last]
+            return []
         finally:
             self._full_effort = self._effort
+
+    def _list_candidates(self, first: int) -> None:
+        """Adds to each moment from one on all states that follow from those of the moment before."""
+        for at in range(first, len(self.moments)):
+            past = self.moments[at]
+            # The last step to a view is no detour, so a single event has none.
+            found = self._explore(self._list_starts(past, at), past, past.events - 1)
+            past.candidates = self._merge([*past.candidates, *found])
+            self._listed += at == self._listed
 
     def _list_starts(self, moment: Moment, at: int, most: int | None = None) -> list[Candidate]:
         """A crash may take back the steps of which nobody has heard."""
@@ -290,7 +298,7 @@ class AloneJudge:
                     seen.add(message)
                 yield message, at
         own = [message for message in candidate.said if message._name == name and self.stage.is_for(message, actor)]
-        yield from ((message, None) for message in sorted(own, key=repr))
+        yield from ((message, None) for message in sorted(own, key=self._write))
 
     def _list_successors(self, candidate: Candidate, moment: Moment) -> list[Candidate]:
         """Returns the steps that change the state. Those that only send to the node itself are taken first, at once."""

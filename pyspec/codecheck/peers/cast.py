@@ -162,18 +162,25 @@ class Cast:
         moment = self._moment
         moment.events += len(got.arrived)
         # A program may act on the beginning of a message, before it has read the end.
-        for message in (shown.pattern for shown in (*got.arrived, *got.arriving) if shown is not None):
-            if isinstance(message, Rec) and message in self._worlds:
+        for message in (self._complete(shown) for shown in (*got.arrived, *got.arriving) if shown is not None):
+            if message is None:
+                continue
+            if message in self._worlds:
                 self._run.played["lie" if message in self._lies else "message", message._name] += 1
                 moment.worlds.append(self._worlds[message])
                 if message in self._lies:
                     self._run.lied_to.add(step.index)
-            if isinstance(message, Rec) and step.sender != self.real:
-                # A vote inside a certificate has reached the node too.
-                moment.fresh += [message, *(inner for inner in list_records(message) if inner in self.world.known)]
+            # A vote inside a certificate has reached the node too.
+            moment.fresh += [message, *(inner for inner in list_records(message) if inner in self.world.known)]
 
     def _judge(self, step: Step, moment: Moment) -> None:
+        if self._is_near_bound(moment):
+            self.is_over = True
+            return
         moment.events = max(1, moment.events)
+        # What the environment has sent reaches the program through its `client`, if at all.
+        moment.fresh += self.world.from_environment
+        self.world.from_environment.clear()
         moment.worlds = list({id(state): state for state in (self.world.state, *moment.worlds)}.values())
         self.stage.has_overflowed = False
         try:
@@ -188,7 +195,6 @@ class Cast:
         self._run.played_steps += [(step.index, passed.rule.action.name) for passed in path if passed.rule]
         self.world.adopt(self.judge.best.state, self.judge.cells)
         self._pass_on_unshown(path)
-        self.is_over |= self._is_near_bound(moment)
 
     def _pass_on_unshown(self, path: list[Any]) -> None:
         """Lets the played nodes have those messages of the role's steps that `view_message` does not name."""
@@ -215,7 +221,7 @@ class Cast:
         return None
 
     def _fail(self, step: Step, moment: Moment, doubt: str | None) -> None:
-        if self._is_near_bound(moment) or self.stage.has_overflowed:
+        if self.stage.has_overflowed:
             self.is_over = True
         elif self._run.failure is None:
             reason, differing = blame(self.judge, moment, is_thorough=self._explains)

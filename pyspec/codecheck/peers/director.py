@@ -46,6 +46,7 @@ class Director:
         self._planned: deque[Callable[[], bool]] = deque()  # what the next turns do
         self._disabled: dict[tuple[str, Rule], list[Any]] = {}  # with the values that the action read then
         self._passed_over: set[tuple[str, Letter]] = set()  # what played nodes had no use for
+        self._meant: set[Letter] = set()  # those of an aimed type that the real node had a use for
         self._held: dict[Letter, str] = {}  # until the real node takes an action
         self._slow: tuple[str, str] | None = None  # a link whose messages wait
         self._lies: Counter[str] = Counter()
@@ -207,11 +208,17 @@ class Director:
         random, letter = self._random, self._pick(self._real)
         if letter is None:
             return False
+        is_ignored = self._is_ignored(letter.message)
+        # The program's own peers send it only to the node that it is meant for, which therefore need not check that.
+        if letter.message._name in self._cast.casting.aimed and not letter.is_lie and letter not in self._meant:
+            if is_ignored and letter.request is None:
+                self._passed_over.add((self._real, letter))
+                return False
+            self._meant.add(letter)
         if self._followed and random.random() < self._holding:
             # It comes when the node is back in a state like its present one, as a leader is in a later term.
             self._held[letter] = random.choice(sorted({name for _, name in self._run.played_steps[-8:]}))
             return False
-        is_ignored = self._is_ignored(letter.message)
         # A message that the node would ignore now is often kept for later, when it and its near misses matter.
         if is_ignored and self._may_reorder and random.random() < 0.85:
             return False

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -65,5 +65,18 @@ def _look(adapter: Adapter, timescale: float) -> list[Casting]:
         if run.sim.has_own_transport or not (listening or dialed):
             transport = "own"
         keeps = not streams or max(streams.values()) > 1
-        castings.append(Casting(node, transport, port, in_place, keeps, key))
+        castings.append(Casting(node, transport, port, in_place, keeps, _list_aimed(run), key))
     return castings
+
+
+def _list_aimed(run: Run) -> tuple[str, ...]:
+    """Returns the types of message that any node may receive in the specification, and of which none went to all."""
+    stage = run.adapter.stage
+    assert stage is not None
+    reached: dict[tuple[str, str, object], set[str]] = defaultdict(set)
+    for seen in run.observations:
+        for message in (message for message in seen.messages if "to" not in message.fields):
+            reached[message.name, seen.node, message.pattern] |= {seen.node, message.receiver}
+    users = {name: {node for node in stage.roles if name in stage.wanted[node]} for name in stage.messages}
+    spread = {name for (name, *_), nodes in reached.items() if nodes >= users[name]}
+    return tuple(sorted({name for name, *_ in reached} - spread))

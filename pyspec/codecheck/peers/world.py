@@ -48,6 +48,7 @@ class World:
         #: All that was sent, also inside other messages, the oldest first; with the text of each.
         self.known: dict[Rec, str] = {}
         self.records: dict[str, list[Rec]] = defaultdict(list)  # all in those messages, by type
+        self.from_environment: list[Rec] = []  # until the judge has taken them
         self._requests: dict[tuple[str, Rec], Request] = {}
 
     def post(self, letter: Letter, receivers: Iterable[str]) -> None:
@@ -58,6 +59,8 @@ class World:
                 self.records[inner._name].append(inner)
                 if inner is message or inner._name in self.stage.signed:
                     self.known.setdefault(inner, text(inner))
+        if letter.sender == ENVIRONMENT:
+            self.from_environment.append(message)
         for actor in receivers:
             # The program's own `client` stands for the senders that have no node.
             is_inside = actor == self.real and letter.sender in (ENVIRONMENT, actor)

@@ -54,6 +54,9 @@ def describe_casting(adapter: Adapter, schedule: Schedule) -> tuple[str, ...]:
     liars = sorted({event.arguments[0] for event in schedule.events if event.action == "lie"})
     lied = f", and {', '.join(liars)} lied" if liars else ""
     lines = [f"only {casting.real} ran the program; the specification played the others{lied}"]
+    sent = {event.arguments[1].partition("(")[0] for event in schedule.events if event.action == "deliver"}
+    for name in sorted(sent.intersection(casting.aimed)):
+        lines.append(f"the program sends {name} to only some nodes; for the others, `make_message` may return None")
     variants = {decl.name for decl in checker.spec.consts if decl.is_variant}
     taken = {event.arguments[1] for event in schedule.events if event.action == "play"}
     for action in (action for action in checker.spec.actions if action.name in taken):
