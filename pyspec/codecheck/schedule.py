@@ -81,13 +81,15 @@ ACTIONS = MappingProxyType(
         "play": (("text", "text", "text", "count"), "{0} takes {1}({2})"),
         "deliver": (("node", "text"), "{0} sends {1}"),
         "lie": (("node", "text", "text"), "{0} lies: {1}"),
+        "probe": (("node", "text", "text"), "{0} lies: {1}"),  # only to the real node
         **{name: (action.arguments, action.text) for name, action in SERVICE_ACTIONS.items()},
     }
 )
 #: The actions that keep no request from being served.
 HARMLESS = frozenset({"client", "splitting", "coalescing", "preemption"})
 #: The events of played nodes. The last argument of a lie is the message as a Python literal.
-OF_PLAYED_NODES = frozenset({"play", "deliver", "lie"})
+OF_PLAYED_NODES = frozenset({"play", "deliver", "lie", "probe"})
+LIES = ("lie", "probe")
 #: The action that ends each lasting fault.
 ENDED_BY = MappingProxyType(
     {"hold": "release", "cut": "heal", "pause": "resume", "kill": "restart", "power_loss": "restart"}

@@ -4,8 +4,8 @@ Each view must follow from the one before by steps of the role, and each message
 steps send. The other nodes' steps are known, so none is inferred. How many steps one event may stand for is left to the
 runs in which every node is real.
 
-A quick search follows one explanation. Where that fails, a full one lists all states of the role that fit the run, since
-a variable that no view shows may have another value. Only the full search rejects, and only if it ends within its budget.
+A quick search follows one explanation. Where that fails, a full one lists all states of the role that fit the run,
+since a variable that no view shows may have another value. Only the full search rejects, and only if it ends in time.
 """
 
 from __future__ import annotations

@@ -51,7 +51,7 @@ def _describe_nearest(judge: AloneJudge, moment: Moment, start: Candidate) -> li
     """Returns lines on the step that would come closest if it had no guards, with the conditions that decide it."""
     model = judge.stage.model
     free = flat_model(unguarded(model.instance, False))
-    tried = []
+    tried: list[tuple[int, int, core.Action, Any, Any, Candidate]] = []
     for action, state, given in _list_attempts(judge, moment, start):
         with suppress(EvaluationError):
             for after in islice(free.run(action.name)(state, *given), MOST_TRIED):

@@ -64,9 +64,12 @@ class Cast:
             self.world.play(*event.arguments)
             return
         sender, described = event.arguments[:2]
-        if event.action == "lie" and (lie := self._read_lie(sender, event.arguments[2])) is not None:
-            self.world.lie(sender, lie)
-        if (letter := self.world.receive(self.real, described, sender)) is not None:
+        letter = None
+        if event.action == "deliver":
+            letter = self.world.receive(self.real, described, sender)
+        elif (lie := self._read_lie(sender, event.arguments[2])) is not None:
+            letter = self.world.lie(sender, lie, is_probe=event.action == "probe")
+        if letter is not None:
             self._send(letter)
 
     def _read_lie(self, sender: str, literal: str) -> Rec | None:
@@ -171,7 +174,10 @@ class Cast:
                 if message in self._lies:
                     self._run.lied_to.add(step.index)
             # A vote inside a certificate has reached the node too.
-            moment.fresh += [message, *(inner for inner in list_records(message) if inner in self.world.known)]
+            moment.fresh += [message, *(inner for inner in list_records(message) if self._was_sent(inner))]
+
+    def _was_sent(self, inner: Rec) -> bool:
+        return inner in self.world.known or inner._name in self.stage.signed
 
     def _judge(self, step: Step, moment: Moment) -> None:
         if self._is_near_bound(moment):

@@ -30,8 +30,8 @@ GAPS, LONGEST_GAP = (0.001, 0.002, 0.005, 0.02), 0.25
 MOST_TRIED, MOST_RESULTS = 40, 8  # arguments of one action, and results among which one is drawn
 MOST_DROPPED = 3  # messages of a type for which `make_message` has returned None, and never anything else
 #: Near misses of one message: as many as it has parts, times the first, up to the second.
-MISSES_OF_A_PART, MOST_MISSES = 1.5, 30
-MOST_LIES = 45  # of one type; a step that picks a certificate takes longer with each
+MISSES_OF_A_PART, MOST_MISSES = 2, 40
+MOST_LIES = 60  # of one type; a step that picks a certificate takes longer with each
 
 
 class Director:
@@ -49,7 +49,7 @@ class Director:
         self._meant: set[Letter] = set()  # those of an aimed type that the real node had a use for
         self._held: dict[Letter, str] = {}  # until the real node takes an action
         self._slow: tuple[str, str] | None = None  # a link whose messages wait
-        self._lies: Counter[str] = Counter()
+        self._lies: Counter[tuple[str, str]] = Counter()
         self._distorted: set[tuple[Rec, int]] = set()  # messages without their senders, and how far the real node was
         self._timeouts: Counter[str] = Counter()  # the disturbing steps of each node
         self._progressed_at = len(run.schedule.events)
@@ -71,7 +71,9 @@ class Director:
         self._liars = {node: Liar(self._world, node, random) for node in suspects}
         types = sorted({name for liar in self._liars.values() for name in liar.types})
         # The first lie decides who is Byzantine. It waits for one type of message, whose sender then often is.
-        self._awaited = random.choice(types) if types else None
+        # Probes test the guards of handlers in any run, so the votes that actions count come first.
+        weights = [1 if name in stage.handled[self._real] else 2 for name in types]
+        self._awaited = random.choices(types, weights)[0] if types else None
         self._lying = {name: 0.9 if name == self._awaited else random.choice((0.1, 0.5, 0.9)) for name in types}
         self._withheld = {name for name in types if random.random() < 0.4}  # a liar sends only lies of these types
         self._herding = random.choice((1.0, 1.0, 1.0, 0.5) if types else (0.0, 0.0, 0.5))
@@ -79,7 +81,11 @@ class Director:
         self._crashing = random.choice((0, 0, 0.005, 0.02)) * self._may_crash
         self._holding = random.choice((0, 0.03, 0.15))
         # One type may be kept from the real node until it has timed out, with its work half done.
-        self._blocked = random.choice(sorted(stage.messages)) if random.random() < 0.3 and stage.disturbing else None
+        self._blocked = (
+            random.choice(sorted(stage.messages))
+            if random.random() < (0.6 if types else 0.2) and stage.disturbing
+            else None
+        )
         self._silence = random.choice((0, 0, 0.01, 0.03))
         run.sim.at(self._start + self._gap, partial(self._turn, self._gap))
 
@@ -115,7 +121,7 @@ class Director:
 
     def _turn(self, gap: float) -> None:
         run = self._run
-        is_stuck = len(run.applied) - self._progressed_at > PATIENCE
+        is_stuck = len(run.applied) - self._progressed_at > PATIENCE and not self._planned
         if is_stuck or len(run.applied) - self._lies.total() >= self._most_events:
             run.schedule = replace(run.schedule, until=run.sim.now)
             run.sim.stop()
@@ -222,8 +228,7 @@ class Director:
         # A message that the node would ignore now is often kept for later, when it and its near misses matter.
         if is_ignored and self._may_reorder and random.random() < 0.85:
             return False
-        if not is_ignored and not letter.is_lie and self._plan_lies(letter):
-            self._planned.popleft()()
+        if not is_ignored and not letter.is_lie and (self._plan_probes(letter) or self._plan_lies(letter)):
             return True
         is_withheld = letter.sender in self._world.liars and letter.message._name in self._withheld
         if is_withheld and self._stage.messages[letter.message._name].network != "fifo":
@@ -260,11 +265,38 @@ class Director:
 
     # -------------------------------------------------------------------------------------------------- lies
 
+    def _plan_probes(self, letter: Letter) -> bool:
+        """Plans the near misses that the role refuses, of one that it takes. Any node may send them."""
+        message = letter.message
+        occasion = (with_fields(message, {"from": None}), -1)
+        is_in_channel = self._stage.messages[message._name].network == "fifo"
+        if message._name not in self._stage.handled[self._real] or occasion in self._distorted or is_in_channel:
+            return False
+        self._distorted.add(occasion)
+        later = []
+        for liar in (liar for liar in self._liars.values() if message._name in liar.types):
+            lies = liar.list_copies(message) or liar.list_near_misses(message, self._count_misses(liar, message))
+            self._planned += [partial(self._probe, liar, lie) for lie in lies]
+            later += [partial(self._probe, liar, lie) for lie in lies if not self._is_ignored(lie)][:3]
+        if not self._planned:
+            return False
+        if not self._plan_lies(letter):
+            self._planned.append(partial(self._add, "deliver", letter.sender, self._world.known[message]))
+        self._planned += later  # a rival of the message, once the node has taken that
+        return True
+
+    def _probe(self, liar: Liar, message: Rec) -> bool:
+        return self._is_ignored(message) and self._lie(liar, message, "probe")
+
+    @staticmethod
+    def _count_misses(liar: Liar, message: Rec) -> int:
+        return min(MOST_MISSES, round(MISSES_OF_A_PART * liar.count_parts(message)))
+
     def _plan_lies(self, letter: Letter) -> bool:
         """Plans near misses of a message that the real node would take now. Returns whether there are any."""
         random, world, message = self._random, self._world, letter.message
         able = [name for name, liar in self._liars.items() if world.may_lie(name) and message._name in liar.types]
-        is_its_turn = world.liars or message._name == self._awaited or len(self._run.applied) > self._most_events * 0.6
+        is_its_turn = world.liars or message._name == self._awaited or len(self._run.applied) > self._most_events * 0.8
         if not able or not is_its_turn or random.random() >= self._lying[message._name]:
             return False
         occasion = (with_fields(message, {"from": None}), self._followed)
@@ -276,30 +308,30 @@ class Director:
         copies = liar.list_copies(message)
         # If only the true sender may send it, as with a leader's proposal, other changes make no difference.
         is_open = not copies or not all(map(self._is_ignored, copies))
-        number = min(MOST_MISSES, round(MISSES_OF_A_PART * liar.count_parts(message))) if is_open else 1
+        number = self._count_misses(liar, message) if is_open else 1
         misses = liar.list_near_misses(message, number)
         true = partial(self._add, "deliver", letter.sender, world.known[message])
         if message._name in self._stage.handled[self._real]:
             # A lie that the role takes may end the occasion, so those that it refuses come first.
             taken = [lie for lie in (*copies, *misses) if not self._is_ignored(lie)]
-            refused = [partial(self._lie, liar, lie) for lie in (*copies, *misses) if lie not in taken]
+            refused = [partial(self._lie, liar, lie) for lie in (*copies, *misses) if lie not in taken][:3]
             rivals = [true, *(partial(self._lie, liar, lie) for lie in random.sample(taken, min(2, len(taken))))]
             self._planned += [*refused, *(rivals if random.random() < 0.6 else reversed(rivals))]
         else:
             # A vote counts only with others. The wrong ones must not always come with the right one.
             lies = [*misses, *copies * (message._name not in self._withheld)]
             self._planned += [partial(self._lie, liar, lie) for lie in random.sample(lies, len(lies))]
-        return bool(self._planned)
+        return True
 
-    def _lie(self, liar: Liar, message: Rec) -> bool:
-        is_exhausted = self._lies[message._name] >= MOST_LIES or self._is_unmade(message)
+    def _lie(self, liar: Liar, message: Rec, action: str = "lie") -> bool:
+        is_exhausted = self._lies[action, message._name] >= MOST_LIES or self._is_unmade(message)
         if is_exhausted or not self._world.can_forge(liar.name, message):
             return False
-        self._lies[message._name] += 1
+        self._lies[action, message._name] += 1
         if message._name not in self._stage.handled[self._real] and self._random.random() < 0.3:
             self._planned.append(partial(self._lie, liar, message))  # a vote may be counted twice
         literal = repr(to_plain(message, self._stage.messages[message._name].type))
-        return self._add("lie", liar.name, text(message), literal)
+        return self._add(action, liar.name, text(message), literal)
 
     # ----------------------------------------------------------------------------------------------- actions
 

@@ -7,11 +7,14 @@ a message that was sent, in the liar's name, with one part changed.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any
 
+from pyspec.codecheck.peers.stage import Stage
 from pyspec.codecheck.peers.values import list_parts, with_fields
 from pyspec.codecheck.peers.world import World
+from pyspec.codecheck.schedule import LIES, Schedule
 from pyspec.inference.flat import record
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import bound, values_of
@@ -188,3 +191,16 @@ class Liar:
 def _collect(items: list[Any], of: ty.Seq | ty.Set | ty.Bag) -> Any:
     kept = items if of.capacity is None else items[: bound(of.capacity)]
     return tuple(kept) if isinstance(of, ty.Seq) else frozenset(kept) if isinstance(of, ty.Set) else Bag(kept)
+
+
+def with_few_liars(schedule: Schedule, stage: Stage) -> Schedule:
+    """Returns a schedule without the lies of those who are more than a role allows. The last to lie stay.
+
+    A correct node ignores the probes, so a run may have those of many nodes. But a failure counts only without them.
+    """
+    kept: list[str] = []
+    for liar in dict.fromkeys(event.arguments[0] for event in reversed(schedule.events) if event.action in LIES):
+        role = stage.roles[liar]
+        kept += [liar] * (sum(stage.roles[other] == role for other in kept) < stage.liars.get(role, 0))
+    events = tuple(event for event in schedule.events if event.action not in LIES or event.arguments[0] in kept)
+    return replace(schedule, events=events)

@@ -161,7 +161,7 @@ class Stage:
             for after in self.model.run(rule.action.name)(state, *given):
                 sent = self._network.sent(after)
                 if sent:
-                    after = after._unsent()
+                    after = after._unsent()  # type: ignore[attr-defined]
                     for slot in self._channels:
                         setattr(after, slot, getattr(self.initial[0], slot))
                 yield Outcome(after, sent)

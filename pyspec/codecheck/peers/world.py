@@ -20,7 +20,7 @@ from pyspec.model.data.values import Rec
 
 
 class Request(NamedTuple):
-    """A message of the program as it reached a played node. `route` is the connection or the address that it came from."""
+    """A message of the program as it reached a played node. `route` is where it came from."""
 
     data: Any
     route: Any
@@ -42,7 +42,7 @@ class World:
     def __init__(self, stage: Stage, real: str, seed: int) -> None:
         self.stage, self.real = stage, real
         self.liars: list[str] = []  # a node counts as Byzantine from its first lie on
-        self.state = stage.initial[seed % len(stage.initial)]
+        self.state: Any = stage.initial[seed % len(stage.initial)]
         self.waiting: dict[str, list[Letter]] = {actor: [] for actor in stage.rules}
         self.received: dict[str, list[Letter]] = {actor: [] for actor in stage.rules}
         #: All that was sent, also inside other messages, the oldest first; with the text of each.
@@ -76,16 +76,22 @@ class World:
         self.state = self.stage.post(self.state, [message])
         self.post(Letter(message, self.real, request), (*receivers, ENVIRONMENT))
 
-    def lie(self, liar: str, message: Rec) -> bool:
-        """Sends a forged message, unless it needs a signature that the liar lacks."""
-        if not self.can_forge(liar, message):
-            return False
-        self.liars += [liar] * (liar not in self.liars)
-        self.state = self.stage.post(self.state, [message])
+    def lie(self, liar: str, message: Rec, *, is_probe: bool) -> Letter | None:
+        """Sends a forged message if the liar has its signatures, and returns it if the real node can receive it now.
+
+        A probe goes to the real node alone, and leaves open who is Byzantine: see `with_few_liars`.
+        """
+        if not self.can_forge(liar, message) or not (is_probe or self.may_lie(liar)):
+            return None
         asked = [request for (actor, _), request in self._requests.items() if actor == liar]
         is_answer = bool(asked) and message._name in self.stage.answers
-        self.post(Letter(message, liar, asked[-1] if is_answer else None, is_lie=True), self.waiting)
-        return True
+        letter = Letter(message, liar, asked[-1] if is_answer else None, is_lie=True)
+        if is_probe:
+            return letter
+        self.liars += [liar] * (liar not in self.liars)
+        self.state = self.stage.post(self.state, [message])
+        self.post(letter, self.waiting)
+        return self.receive(self.real, self.known[message], liar)
 
     def may_lie(self, node: str) -> bool:
         """Returns whether a node is Byzantine, or its role has room for one more that is."""
@@ -94,10 +100,10 @@ class World:
         return node in self.liars or (node != self.real and known < self.stage.liars.get(roles[node], 0))
 
     def can_forge(self, liar: str, message: Rec) -> bool:
-        """Returns whether a node may lie, and each signed message inside this one was sent, or is a liar's."""
+        """Returns whether each signed message inside this one was sent, or is a liar's."""
         signed = (inner for inner in list_records(message) if inner._name in self.stage.signed)
         signers = (liar, *self.liars)
-        return self.may_lie(liar) and all(inner in self.known or str(inner["from"]) in signers for inner in signed)
+        return all(inner in self.known or str(inner["from"]) in signers for inner in signed)
 
     def list_next(self, actor: str) -> list[Letter]:
         """Returns the waiting letters that an actor can receive now: of each channel, only the first."""

@@ -7,7 +7,7 @@ import os
 from pyspec.base.scope import CheckedClaim, SkippedClaim
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.schedule import Schedule
+from pyspec.codecheck.schedule import LIES, Schedule
 from pyspec.codecheck.searching.search import Totals
 from pyspec.lang import core
 
@@ -51,7 +51,7 @@ def describe_casting(adapter: Adapter, schedule: Schedule) -> tuple[str, ...]:
     """Returns lines on who played, and on the variants without which they could not have sent those messages."""
     casting, checker = schedule.casting, adapter.checker
     assert casting is not None and checker is not None
-    liars = sorted({event.arguments[0] for event in schedule.events if event.action == "lie"})
+    liars = sorted({event.arguments[0] for event in schedule.events if event.action in LIES})
     lied = f", and {', '.join(liars)} lied" if liars else ""
     lines = [f"only {casting.real} ran the program; the specification played the others{lied}"]
     sent = {event.arguments[1].partition("(")[0] for event in schedule.events if event.action == "deliver"}

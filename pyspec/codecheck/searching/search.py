@@ -22,6 +22,7 @@ from pyspec.codecheck.injecting.service_faults import CommandFaults, LeaseExpiry
 from pyspec.codecheck.injecting.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
 from pyspec.codecheck.peers.director import Director
 from pyspec.codecheck.peers.habits import plan_played_runs
+from pyspec.codecheck.peers.lies import with_few_liars
 from pyspec.codecheck.recording.execution import IDLE_STEPS, LEAST_CUT, Run
 from pyspec.codecheck.recording.record import Failure
 from pyspec.codecheck.recording.requests import ActionCauses
@@ -275,6 +276,8 @@ def _check_run(plan: Plan, run: Run, read: Callable[[], FinishedRun]) -> Trial:
     finished = read()
     add_lines(run.adapter.isolation.lines_run, finished.reach.lines_run)
     trial = Trial.of(finished.check(effort=EFFORT))
+    if trial.failure is not None and trial.schedule.casting is not None:
+        trial = _judge_with_few_liars(finished, trial, trial.failure)
     is_sampled = (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed
     has_failed = trial.failure is not None and trial.failure.kind != "unknown"  # it is repeated before it is shrunk
     if is_sampled and not finished.is_cut and not has_failed:
@@ -282,6 +285,16 @@ def _check_run(plan: Plan, run: Run, read: Callable[[], FinishedRun]) -> Trial:
     if trial.has_trouble and trial.reach.effects["demotion"]:
         return _judge_without_demotions(run, trial)
     return replace(trial, sightings=find_sightings(finished, select_sought(plan.sought, plan.number)))
+
+
+def _judge_with_few_liars(run: FinishedRun, trial: Trial, failure: Failure) -> Trial:
+    assert run.adapter.stage is not None
+    failing = run.failing_schedule(failure)
+    fair = with_few_liars(failing, run.adapter.stage)
+    if fair == failing:
+        return trial
+    # Without the other lies, the timing differs a little.
+    return Trial.of(execute_apart(Run(run.adapter, replace(fair, until=fair.until + fair.timescale))))
 
 
 def _choose_watch(adapter: Adapter, plan: Plan, is_traced: bool) -> LineWatch | None:
@@ -377,7 +390,8 @@ def search(
 
 
 def _plan_played(adapter: Adapter, seed: int, timescales: Sequence[float], deadline: float) -> Iterator[Plan]:
-    for number, schedule in enumerate(plan_played_runs(adapter, seed, timescales) if adapter.stage else ()):
+    """Their numbers begin after those of the runs that are watched closely, which the other kind is for."""
+    for number, schedule in enumerate(plan_played_runs(adapter, seed, timescales) if adapter.stage else (), TRACED + 2):
         yield Plan(number, schedule, 0.0, schedule.seed, deadline=deadline)
 
 

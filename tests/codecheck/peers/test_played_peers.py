@@ -15,7 +15,7 @@ from pyspec.codecheck.adapter import prepare
 from pyspec.codecheck.peers.director import Director
 from pyspec.codecheck.peers.habits import plan_played_runs
 from pyspec.codecheck.recording.execution import Run
-from pyspec.codecheck.schedule import read_schedule
+from pyspec.codecheck.schedule import LIES, read_schedule
 from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.peers.programs import rpc_raft, soldiers
@@ -73,15 +73,26 @@ def test_a_wrong_vote_is_found():
     assert find_failure(army(soldiers.CountsAnyEcho), 60).differing == ("obeyed",)
 
 
-def test_no_run_has_more_liars_than_allowed():
-    liars = [{event.arguments[0] for event in run.schedule.events if event.action == "lie"} for run in play(army(), 12)]
-    assert max(map(len, liars)) == 1
+class Suspicious(soldiers.Soldier):
+    """It is correct as long as only one node lies."""
+
+    impostors = frozenset()
+
+    def is_general(self, sender):
+        self.impostors |= {sender} - {"n1"}
+        assert len(self.impostors) <= 1
+        return sender == "n1"
+
+
+def test_a_failure_that_needs_more_liars_than_allowed_does_not_count():
+    assert find_failure(army(Suspicious), 12) is not None
+    assert checked(army(Suspicious), 1).verdict == "passed"
 
 
 def test_a_failure_is_shrunk_to_the_lie(betrayed):
     _, found = betrayed
     assert found.kind == "rejected"
-    assert [event.action for event in found.schedule.events] == ["lie"]
+    assert [event.action in LIES for event in found.schedule.events] == [True]
 
 
 def test_a_report_marks_the_lie_and_quotes_the_guard(betrayed):
