@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import json
 from collections import Counter, defaultdict
+from collections.abc import Hashable
 from functools import partial
 from typing import Any
 
@@ -21,7 +22,7 @@ from pyspec.codecheck.recording.record import Failure, RunRecord
 from pyspec.codecheck.schedule import Event
 from pyspec.inference import Observation
 from pyspec.inference.flat import record
-from pyspec.inference.keys import OtherKeys
+from pyspec.inference.keys import OtherKeys, Unlisted
 from pyspec.inference.views import View, WireMessage
 from pyspec.model.data.values import Rec
 from pyspec.sim import Host, Simulation, Step
@@ -42,7 +43,7 @@ class Cast:
         self.judge = AloneJudge(self.stage, self.real, self.world.state)
         self._maker = MessageMaker(run.adapter, self.casting, self.world, instance.make_message, reader)
         self._key = self.casting.read_key()
-        self._key_view: View | None = None
+        self._key_views: dict[Hashable, View | Unlisted | None] = {}
         self._moment = Moment()
         self._unheard: dict[object, list[ReadMessage]] = defaultdict(list)  # on each stream, or in each datagram
         self._offsets: Counter[object] = Counter()  # what played nodes have written to each stream
@@ -145,7 +146,7 @@ class Cast:
             self.world.empty_channels(self.real)
         elif (view := self._select_view(step, seen)) is not None:
             self._moment = Moment()
-            has_news = moment.fresh or moment.owed or moment.has_crashed or view is not self.judge.moments[-1].view
+            has_news = moment.fresh or moment.owed or moment.has_crashed or view != self.judge.moments[-1].view
             if has_news:
                 moment.view = view
                 self._judge(step, moment)
@@ -156,9 +157,13 @@ class Cast:
     def _select_view(self, step: Step, seen: Observation) -> View | None:
         if self._key is None or seen.view is None:
             return seen.view
-        changed = self._run.key_views.get(step.index, {})
-        self._key_view = changed.get(self._key, self._key_view)
-        return self._key_view
+        self._key_views |= self._run.key_views.get(step.index, {})
+        for view in (self._key_views.get(key, Unlisted.KEY) for key in (self._key, ...)):
+            if not isinstance(view, Unlisted):
+                return view
+        # A key that is no longer listed is back in its initial state.
+        last, checker = self.judge.moments[-1].view, self._run.adapter.checker
+        return checker.show_initial(self.real, {shown.variable for shown in last}) if last and checker else None
 
     def _note_arrivals(self, step: Step) -> None:
         got = self._reader.contents.identify(self._sim.reads.get(step.index, ()))

@@ -28,6 +28,7 @@ PATIENCE = 100  # or after so many in which the real node has at most timed out
 #: The time from one turn to the next, in time scales. It grows while there is nothing to do.
 GAPS, LONGEST_GAP = (0.001, 0.002, 0.005, 0.02), 0.25
 MOST_TRIED, MOST_RESULTS = 40, 8  # arguments of one action, and results among which one is drawn
+OFTEN = 10  # after so many uses, an action that needs no message is tried less and less
 MOST_DROPPED = 3  # messages of a type for which `make_message` has returned None, and never anything else
 #: Near misses of one message: as many as it has parts, times the first, up to the second.
 MISSES_OF_A_PART, MOST_MISSES = 2, 40
@@ -53,6 +54,7 @@ class Director:
         self._distorted: set[tuple[Rec, int]] = set()  # messages without their senders, and how far the real node was
         self._timeouts: Counter[str] = Counter()  # the disturbing steps of each node
         self._progressed_at = len(run.schedule.events)
+        self._uses: Counter[str] = Counter()  # of the actions that need no message
         self._followed = 0  # steps of the real node
         self._disturbed_at = -1  # how many of those it had taken at the last disturbance
 
@@ -345,7 +347,7 @@ class Director:
                 self._first_unrest if is_disturbing and not self._world.known else self._rates[name]
             ):
                 continue
-            if is_disturbing and self._is_ahead(actor):
+            if random.random() * self._uses[name] ** 2 > OFTEN**2 or (is_disturbing and self._is_ahead(actor)):
                 continue
             read = self._stage.list_read(rule, self._world.state, actor)
             if self._disabled.get((actor, rule)) == read:
@@ -370,6 +372,7 @@ class Director:
             results = list(islice(stage.take(rule, state, given), MOST_RESULTS))
             choice = self._random.randrange(len(results) or 1)
             if results and self._is_new(rule, results[choice]):
+                self._uses[rule.action.name] += bool(rule.writes) and not self._stage.list_awaited([rule])
                 self._timeouts[actor] += rule.action.name in stage.disturbing
                 return self._add("play", actor, rule.action.name, ", ".join(map(text, given[len(own) :])), choice)
         return False

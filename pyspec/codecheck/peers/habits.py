@@ -9,6 +9,7 @@ from functools import partial
 from itertools import count
 from random import Random
 
+from pyspec.base.diagnostics import error
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.injecting.nemesis import Nemesis
 from pyspec.codecheck.peers.director import LONGEST
@@ -49,9 +50,13 @@ def _look(adapter: Adapter, timescale: float) -> list[Casting]:
     in_place = any(isinstance(stream, AcceptedStream) for stream in streams) or any(
         port in EPHEMERAL_PORTS for _, port in dialed
     )
-    keys = Counter(one.message.key for one in read if not isinstance(one.message.key, OtherKeys))
-    keys.update(key for changed in run.key_views.values() for key in changed if key is not ...)
-    key = repr(keys.most_common(1)[0][0]) if adapter.has_keys and keys else None
+    keys = [one.message.key for one in read if not isinstance(one.message.key, OtherKeys)]
+    keys += [key for changed in run.key_views.values() for key in changed if key is not ...]
+    key = repr(keys[0]) if adapter.has_keys and keys else None
+    if adapter.has_keys and key is None:
+        raise error(
+            "E0888", "the played nodes need a key, but the program showed none", adapter.place_of("view_by_key")
+        )
     castings = []
     for node in adapter.nodes:
         ports = [port for (other, port), _ in dialed.most_common() if other == node and port not in EPHEMERAL_PORTS]

@@ -78,7 +78,7 @@ class Stage:
         every = [rule for rules in self.rules.values() for rule in rules]
         #: The types of message for which each actor has a handler, and those that it handles or reads.
         self.handled = {actor: {rule.action.message for rule in rules} for actor, rules in self.rules.items()}
-        self.wanted = {actor: self.handled[actor] | self._list_read(rules) for actor, rules in self.rules.items()}
+        self.wanted = {actor: self.handled[actor] | self.list_awaited(rules) for actor, rules in self.rules.items()}
         answered = {name for rule in every if rule.action.kind == "handler" for name in rule.access.sends}
         #: The types of message that a handler may send.
         self.answers = {name for name, info in self.messages.items() if info.var in answered}
@@ -101,7 +101,8 @@ class Stage:
             if obstacle.kind == "writes":
                 raise error("E0888", f"no node can be judged alone: {obstacle.describe()}", obstacle.span, hint)
 
-    def _list_read(self, rules: Iterable[Rule]) -> set[str]:
+    def list_awaited(self, rules: Iterable[Rule]) -> set[str]:
+        """Returns the types of message that some actions read."""
         read = {name for rule in rules for name in rule.access.reads}
         return {name for name, info in self.messages.items() if info.var in read}
 

@@ -54,8 +54,8 @@ LENGTHS = (8, 12, 20, 30)  # of a run with mixed faults, in time scales. The fir
 #: A long run is judged each time that it has grown so many times, and each run is first judged so many times later than
 #: the one before. An early failure is then reported early, and all of this costs about one run.
 GROWTH = 8
-#: With `make_message`, so many runs with played nodes come before each of the first `EAGER` others, and then so many.
-PLAYED_EARLY, PLAYED_LATER, EAGER = 12, 3, 16
+#: With `make_message`, so many runs with played nodes come before each of the others. The last number goes on.
+PLAYED = (4, *[24] * 2, *[12] * 12, 3)
 
 
 @dataclass(frozen=True)
@@ -358,7 +358,7 @@ def search(
             if adapter.services:
                 plan = _aim_at_services(plan, adapter, aimed_turns)
             plan = replace(plan, sought=missing, deadline=deadline)
-            before = PLAYED_EARLY if plan.number < EAGER else PLAYED_LATER
+            before = PLAYED[min(plan.number, len(PLAYED) - 1)]
             pending += [(one, None) for one in (*itertools.islice(played, before), plan)]
         for position, (plan, result) in enumerate(list(pending)[: ahead(totals)]):
             pending[position] = (plan, result or start(plan))
