@@ -25,7 +25,7 @@ UNBOUNDED = "unbounded in a proof"
 
 def assumed(spec: core.Spec, universe: Universe, used: Container[str]) -> tuple[str, ...]:
     """Describes everything that a proof assumes. `used` has the labels of the hypotheses in its unsatisfiable cores."""
-    axioms = (axiom.text for name, axiom in universe.axioms.items() if f"axiom {name}" in used)
+    axioms = (axiom.text for name, axiom in universe.axioms.items() if axiom.text and f"axiom {name}" in used)
     ranges = (text for text, _ in inhabited(spec) if ASSUMED + text in used)
     own = [f"assumption {prop.name}" for prop in spec.properties if prop.kind == "assume"]
     own += _describe_switches(spec)

@@ -1,4 +1,4 @@
-"""Encodes a `def` that contains a quantifier as a predicate symbol, with its body as an axiom.
+"""Encodes a `def` that contains a quantifier or a maximum as a symbol, with its body as an axiom.
 
 A lemma such as "stored or dead" is then a simple clause, and the solver unfolds `dead` only where needed. A symbol
 stands for the function in one state, identified by the values that it reads, so an action that changes none of them
@@ -29,6 +29,18 @@ if TYPE_CHECKING:
 MOST_SHAPES = 4
 
 
+def _is_worth_a_symbol(function: core.Function) -> bool:
+    """A quantified predicate is, and so is the greatest or least number of a set, such as the highest reported round.
+
+    Inlined, each mention of that number would be a new choice, which the solver had to prove equal to the others.
+    """
+    nodes = list(descendants(function.body))
+    operators = {node.op for node in nodes if isinstance(node, core.Op)}
+    if isinstance(function.result, ty.Bool):
+        return "set.majority" in operators or any(isinstance(node, core.Quant) for node in nodes)
+    return isinstance(function.result, ty.Int | ty.Range) and not operators.isdisjoint(("set.max", "set.min"))
+
+
 @dataclass(frozen=True)
 class Definition:
     """One function in one state: its symbol, the values that it reads, and its defining formula."""
@@ -50,7 +62,7 @@ class Opaque:
     _reads: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     def hides(self, function: core.Function) -> bool:
-        """Whether a function is encoded as a symbol: for any size, a quantified predicate with scalar parameters."""
+        """Whether a function is encoded as a symbol: only for any size, and with scalar parameters."""
         if function.name not in self._hidden:
             self._hidden[function.name] = self._hides(function)
         return self._hidden[function.name]
@@ -61,13 +73,9 @@ class Opaque:
             not self.encoder.finite
             and function.name in self._claimed
             and bool(kinds)
-            and isinstance(function.result, ty.Bool)
             and all(map(is_flat, kinds))
             and len(self.encoder.u.shapes(ty.Tuple(tuple(kinds)))) <= MOST_SHAPES
-            and any(
-                isinstance(node, core.Quant) or getattr(node, "op", "") == "set.majority"
-                for node in descendants(function.body)
-            )
+            and _is_worth_a_symbol(function)
             and bool(self._read_by(function))
         )
 
@@ -82,12 +90,12 @@ class Opaque:
             self._reads[function.name] = tuple(sorted(variables_read(function.body, self.encoder.functions)))
         return self._reads[function.name]
 
-    def call(self, function: core.Function, args: tuple[Val, ...], env: Env) -> Truth:
+    def call(self, function: core.Function, args: tuple[Val, ...], env: Env) -> Term:
         """Applies the symbol of a function in the current state to arguments."""
         kinds = ty.Tuple(tuple(of for _, of in function.params))
         u = self.encoder.u
         symbol = self._definition(function, env).symbol
-        return u.by_shape(kinds, Row(args), lambda label, leaves: u.apply(symbol + label, leaves, ty.Bool()))
+        return u.by_shape(kinds, Row(args), lambda label, leaves: u.apply(symbol + label, leaves, function.result))
 
     def _definition(self, function: core.Function, env: Env) -> Definition:
         # States are compared by identity. Equal values in different objects get two symbols, which is only wasteful.
@@ -130,7 +138,7 @@ class Opaque:
                 body = self.encoder.value(function.body, replace(env, locals=names, next=None, types={}))
         finally:
             u.bound = kept
-        head = u.apply(symbol, tuple(variables), ty.Bool())
+        head = u.apply(symbol, tuple(variables), function.result)
         equivalence = head == u.term(body)
         return conj((*facts, z3.ForAll(variables, equivalence, patterns=[head]) if variables else equivalence))
 

@@ -49,7 +49,7 @@ COSTLY = "costly"
 
 @dataclass(frozen=True)
 class Axiom:
-    """An assumption about the symbols, as a description and as a formula."""
+    """An assumption about the symbols, as a description and as a formula. A mere definition has no text."""
 
     text: str
     formula: Truth
