@@ -9,6 +9,7 @@ from typing import Literal
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.scope import SETTLED, CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import NOWHERE, Span
+from pyspec.prove.conditions.fragment import Place
 from pyspec.prove.conditions.parts import Obligation
 from pyspec.prove.conditions.smtlib import GOAL
 from pyspec.prove.conditions.solve import Outcome
@@ -66,6 +67,8 @@ class PropertyProof:
     span: Span = field(default=NOWHERE, compare=False)
     premises: tuple[str, ...] = ()  # as named after `from`
     gap: PremiseGap | None = None  # for "undecided": a step that the premises allow
+    not_derived: PremiseGap | None = None  # a state in which the premises hold, and the claim does not
+    lost_in: tuple[tuple[Place, int], ...] = ()  # for "undecided": the formulas with most instances, and their number
 
 
 @dataclass(frozen=True)

@@ -27,6 +27,7 @@ DEFINITION = "definition "
 _PART = re.compile(r"[#@$?!^/*].*")
 #: What a symbol adds to the name of its function: the state, and the case of its optional arguments.
 _CASE = re.compile(r"(?<=\(\))'*/.*|'+$")
+_WITH_ARGUMENTS = re.compile(r"\(declare-fun\s+(\|[^|]*\||[^|\s]+)\s+\((?!\))")
 
 
 @dataclass(frozen=True)
@@ -117,6 +118,29 @@ class Hypotheses:
             }
             allowed |= max(gains.items(), key=lambda gain: gain[1])[0]
 
+    def keep_connected(self, numbers: Sequence[int]) -> list[int]:
+        """Leaves out the definitions, types and axioms about functions that the rest does not mention.
+
+        What is left no longer depends on the other lemmas of the file, which bring in definitions and laws.
+        """
+        head, assertions = split_script(self.text)
+        functions = {split_at_symbols(line)[1][0] for line in head if _WITH_ARGUMENTS.match(line)}
+        mentioned = {at: set(split_at_symbols(assertions[at])[1]) for at in numbers}
+        subjects = {}  # of each formula that is not yet wanted: the symbols that would make it so
+        for at in numbers:
+            label = self.labels[at]
+            if is_definition(label):
+                defined = label.removeprefix(DEFINITION)
+                subjects[at] = {symbol for symbol in mentioned[at] if name_of(symbol).partition("/")[0] == defined}
+            elif label.startswith(("axiom ", "type of ")):
+                subjects[at] = (mentioned[at] & functions) or mentioned[at]
+        reached = set[str]().union(*(mentioned[at] for at in numbers if at not in subjects))
+        while wanted := [at for at, symbols in subjects.items() if symbols & reached]:
+            for at in wanted:
+                reached |= mentioned[at]
+                del subjects[at]
+        return [at for at in numbers if at not in subjects]
+
     def anonymous(self, numbers: Sequence[int]) -> tuple[str, list[str]]:
         """The declarations and these formulas as a solver gets them, without the user's names."""
         declarations, assertions = split_script(self.text)
@@ -137,6 +161,7 @@ class Selection:
     flat: bool = False  # merge nested universal quantifiers
     vocabulary: int | None = None  # only those in this one of `Hypotheses.vocabularies`
     folded: int | None = None  # leave out the definition of this one of the functions in the goal
+    connected: bool = False  # see `Hypotheses.keep_connected`
     only: frozenset[str] | None = None  # the labels to take, with that of the goal, in place of any rule above
 
     @property
@@ -156,13 +181,14 @@ class Selection:
         near = {label for label in given.near if property_of(label) in first}
         if self.vocabulary is not None:
             near &= given.vocabularies[: self.vocabulary + 1][-1]
-        return [
+        chosen = [
             at
             for at, label in enumerate(given.labels)
             if (
                 self._takes(given, at, toss) and label in near if label in given.optional else self._means(given, label)
             )
         ]
+        return given.keep_connected(chosen) if self.connected else chosen
 
     def _takes(self, given: Hypotheses, at: int, toss: random.Random) -> bool:
         lucky = toss.random() < self.share

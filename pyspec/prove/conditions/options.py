@@ -20,6 +20,7 @@ class Options:
     scripts: bool = False  # keep a standalone SMT-LIB script with the result of each obligation
     trust_quorums: bool = False  # for trial proofs in a search for lemmas, whose result is proved again
     only: frozenset[str] = frozenset()  # if not empty, prove just these properties and what their proofs use
+    step: str = ""  # attempt only the obligations of this name, with all else assumed; see `Obligation.is_named`
     resumes: bool = False  # cache the attempts that failed too, and do not repeat them
 
     @property

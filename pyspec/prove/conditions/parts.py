@@ -76,8 +76,14 @@ class Obligation:
             after = f" after {self.action}" if self.part and self.action else ""
             return f"{self.subject or (what if self.part else self.action)} is defined{after}"
         if self.kind in _WITHOUT_A_STEP:
-            return f"{what} {_WITHOUT_A_STEP[self.kind]}"
+            return f"{what} {self.subject or _WITHOUT_A_STEP[self.kind]}"
         return f"{what} initially" if self.action is None else f"{what} after {self.action}"
+
+    def is_named(self, name: str) -> bool:
+        """Whether a name is its own, also without the numbers of the conjunct and the run, or that of its claim."""
+        claim, _, rest = self.name.partition(" ")
+        claims = (claim, self.part.prop.name) if self.part else (claim,)
+        return any(name in (one, f"{one} {rest}", f"{one} {rest.partition(' #')[0]}") for one in claims)
 
     @property
     def claimed(self) -> frozenset[str]:
@@ -91,6 +97,7 @@ class Obligation:
         )
 
 
+FROM_PREMISES = "from its premises"
 #: Name suffixes of the obligations that involve no step.
 _WITHOUT_A_STEP = {"implied": "from the others", "follows": "from the lemmas", "law": "for all values"}
 

@@ -31,7 +31,7 @@ PREMISES_HOLD = "a state that satisfies the premises"
 @dataclass(frozen=True)
 class PremiseGap:
     """A step that breaks a claim although its premises hold. The claims in `excluded_by` are false before the step; if
-    there are none, it is a counterexample to induction."""
+    there are none, it is a counterexample to induction. For a derivation, it is a state in which the claim is false."""
 
     cti: Cti
     excluded_by: tuple[str, ...]
@@ -44,7 +44,7 @@ class PremiseSearch:
         self._spec = spec
         self._flaws = flaws
         self.target = target
-        self._assumed = _list_premises(spec, target.prop)
+        self._assumed = _list_premises(spec, target.prop, through_steps=target.kind == "step")
         #: The sizes of the latest counterexample, at which the next one is likely too.
         self._sizes: Sizes | None = None
         #: A counterexample to induction if there is one, or else the first step that the premises allow.
@@ -68,17 +68,18 @@ class PremiseSearch:
         return first_of(fewer, [self.target], self._flaws, until, {}, list_cheap(fewer, self._flaws))
 
     def _judge(self, cti: Cti) -> None:
-        violated = tuple(_list_violated(self._spec, cti, self._flaws))
-        if not violated:
+        violated = tuple(name for name in _list_violated(self._spec, cti, self._flaws) if name != self.target.prop)
+        is_derivation = self.target.kind == "follows"
+        if not violated and not is_derivation:
             self.gap = PremiseGap(cti, ())
         elif self.gap is None:
             self.gap = PremiseGap(replace(cti, trace=replace(cti.trace, start=PREMISES_HOLD)), violated)
-        self.is_finished = self._assumed.issuperset(violated)
+        self.is_finished = is_derivation or self._assumed.issuperset(violated)
         self._assumed.update(violated)
         self._sizes = cti.sizes
 
 
-def _list_premises(spec: core.Spec, name: str) -> set[str]:
+def _list_premises(spec: core.Spec, name: str, through_steps: bool) -> set[str]:
     """A claim and its premises. A search assumes no step property, so the premises of those stand in for them."""
     claims = {prop.name: prop for prop in spec.properties}
     found = {name, *(prop.name for prop in spec.properties if prop.is_implicit)}
@@ -87,7 +88,7 @@ def _list_premises(spec: core.Spec, name: str) -> set[str]:
         premise = claims.get(todo.pop())
         if premise is not None and premise.name not in found:
             found.add(premise.name)
-            if premise.kind not in INDUCTIVE:
+            if premise.kind not in INDUCTIVE and through_steps:
                 todo += premise.premises
     return found
 

@@ -13,11 +13,11 @@ def list_irrelevant(spec: core.Spec, target: Target) -> frozenset[str]:
     functions = {function.name: function for function in spec.functions}
     action = next((action for action in spec.actions if action.name == target.action), None)
     prop = next((prop for prop in spec.properties if prop.name == target.prop), None)
-    if action is None or prop is None:
+    if prop is None or (action is None and target.kind != "follows"):
         return frozenset()
     claim = next((part.body for part in parts_of(prop) if part.label == target.label), prop.body)
-    relevant = variables_read((claim, action.params), functions)
-    statements = [node for node in descendants(action.body) if isinstance(node, core.Stmt)]
+    relevant = variables_read((claim, action.params if action else ()), functions)
+    statements = [node for node in descendants(action.body if action else ()) if isinstance(node, core.Stmt)]
     before = None
     while relevant != before:
         before = relevant

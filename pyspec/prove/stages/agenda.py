@@ -12,10 +12,11 @@ from pyspec.base.deadline import OutOfTime
 from pyspec.lang import core
 from pyspec.prove.conditions import store
 from pyspec.prove.conditions.canonical import in_canonical_order
+from pyspec.prove.conditions.hypotheses import property_of
 from pyspec.prove.conditions.limits import cpu_time
 from pyspec.prove.conditions.obligations import Obligations
 from pyspec.prove.conditions.options import Options
-from pyspec.prove.conditions.parts import Obligation, Part
+from pyspec.prove.conditions.parts import FROM_PREMISES, Obligation, Part
 from pyspec.prove.conditions.replay import replay
 from pyspec.prove.conditions.smtlib import Writer
 from pyspec.prove.conditions.solve import Outcome, Task, solve_all
@@ -61,7 +62,6 @@ class Agenda:
         options: Options,
         *,
         finite: bool = False,
-        is_edited: bool = False,
         progress: Progress | None = None,
         watcher: ProofWatcher | None = None,
     ) -> None:
@@ -69,13 +69,14 @@ class Agenda:
         self.options = options
         self._progress = progress
         self._watcher = watcher
-        self._replays = is_edited and not finite
         #: The digests of the tasks for which a replay has failed.
         self._not_as_before: set[tuple[str, ...]] = set()
         self.problem = Obligations(in_canonical_order(spec), finite=finite, flaws=flaws)
         self.schedule = plan_attempts(self.problem)
         self._writer = Writer(self.problem.encoder.u)
         self.items: list[Item] = []
+        #: By conjunct, the latest attempt to derive it from its premises, if that has failed.
+        self.underived: dict[str, Item] = {}
         #: A counterexample to induction, by the name of its property. No stage works on such a property any more.
         self.ctis: dict[str, Cti] = {}
         self.deadline = cpu_time() + options.max_seconds
@@ -136,12 +137,17 @@ class Agenda:
     def _generate_tasks(self) -> Iterator[tuple[Obligation, Task]]:
         """Generates the obligations, stopping early once that has taken half of the remaining time."""
         latest = cpu_time() + self.seconds_left() / 2
-        for obligation in self.problem.all():
+        step = self.options.step
+        for obligation in self.problem.all(self.options.only if step else ()):
             if cpu_time() > latest:
                 self.complete = False
                 return
-            if self.is_goal(obligation.part):
+            if obligation.is_named(step) if step else self.is_goal(obligation.part):
                 yield obligation, self.make_task(obligation, self.schedule.quick)
+        for part in self.problem.parts if step.endswith(FROM_PREMISES) else ():
+            for obligation in self.problem.from_premises(part) if self.is_goal(part) else ():
+                if obligation.is_named(step):
+                    yield obligation, self.make_task(obligation, self.schedule.quick)
 
     def make_task(self, obligation: Obligation, attempts: Attempts, until: float = math.inf) -> Task:
         """An obligation as text."""
@@ -160,14 +166,16 @@ class Agenda:
 
     # ------------------------------------------------------------------------------------------------ solving
 
-    def look_up(self, task: Task) -> Outcome | None:
+    def look_up(self, task: Task, next_attempt: str = "") -> Outcome | None:
         """The cached outcome of a task. After an edit, it may also be a new proof along the lines of the last one."""
-        return (store.load(task) or self._replay(task)) if self.options.use_cache else None
+        return (store.load(task) or self._replay(task, next_attempt)) if self.options.use_cache else None
 
-    def _replay(self, task: Task) -> Outcome | None:
-        if self._replays and task.digests not in self._not_as_before:
+    def _replay(self, task: Task, next_attempt: str) -> Outcome | None:
+        if not self.problem.encoder.finite and task.digests not in self._not_as_before:
             if (hint := store.load_hint(self.spec.name, task)) is not None:
                 by, used = hint
+                if by == next_attempt:  # the shared solver finds its proofs again sooner than a replay does
+                    return None
                 outcome = replay(task, used, self.schedule.find(by))
                 if outcome.status == "proved":
                     self._store(task, outcome)
@@ -178,15 +186,16 @@ class Agenda:
     def _store(self, task: Task, outcome: Outcome) -> None:
         store.store(task, outcome)
         is_new = outcome.status == "proved" and not outcome.cached
-        # The shared solver finds its proofs again sooner than a replay does.
-        if is_new and outcome.by != TOGETHER and not self.problem.encoder.finite:
+        # What the shared solver proves from one claim alone, no other lemma can keep it from proving again.
+        claims = set(map(property_of, task.optional.intersection(outcome.core)))
+        if is_new and (outcome.by != TOGETHER or len(claims) > 1) and not self.problem.encoder.finite:
             store.store_hint(self.spec.name, task, outcome)
 
     def solve_easy(self, tasks: Tasks) -> list[Item]:
         """Tries the obligations of each action together, unless their outcomes are cached."""
         items = []
         for _, group in itertools.groupby(tasks, lambda pair: (pair[0].action, pair[0].kind == "initial")):
-            rows = [(obligation, task, self.look_up(task)) for obligation, task in group]
+            rows = [(obligation, task, self.look_up(task, TOGETHER)) for obligation, task in group]
             fresh = iter(solve_together([task for _, task, known in rows if known is None]))
             for obligation, task, known in rows:
                 outcome = known or next(fresh)
@@ -235,8 +244,19 @@ class Agenda:
         """Retries, with other attempts, the unknown obligations whose property has no counterexample."""
         left = [item for item in self.items if item.open and item.result.prop not in self.ctis]
         unknown = [item for item in left if item.result.status == "unknown" and is_wanted(item.obligation)]
-        for item, again in zip(unknown, self.solve([item.obligation for item in unknown], attempts), strict=True):
-            item.result = again.result
+        while unknown:
+            # An invariant that was meant to be derived is seldom inductive, and one open step shows that.
+            probes = {item.result.part: item for item in reversed(unknown) if self._is_for_deriving(item)}
+            now = [item for item in unknown if probes.get(item.result.part, item) is item]
+            for item, again in zip(now, self.solve([item.obligation for item in now], attempts), strict=True):
+                item.result = again.result
+            passed = {label for label, probe in probes.items() if not probe.open}
+            unknown = [item for item in unknown if item.result.part in passed and item.open]
+
+    def _is_for_deriving(self, item: Item) -> bool:
+        part = item.obligation.part
+        is_invariant = part is not None and part.prop.kind == "invariant" and part.label in self.underived
+        return is_invariant and item.result.kind == "step"
 
     def retry_with_witnesses(self, attempts: Attempts) -> None:
         """Retries the open refinement obligations with witnesses."""

@@ -1,7 +1,7 @@
 """Proves conjuncts from one another, where induction does not succeed, and keeps those proofs free of cycles.
 
 A proof may assume any conjunct in the state before a step, but what it assumes about the same state or step must not
-rest on its goal. `find_following`, `_list_failing` and `reopen_cycles` keep to that, and tests/prove/test_cycles.py
+rest on its goal. `_closes_cycle`, `_list_failing` and `reopen_cycles` keep to that, and tests/prove/test_cycles.py
 tests it.
 """
 
@@ -24,13 +24,42 @@ FOR_RETURNING = 10.0
 # ---------------------------------------------------------------------------------------------- in one state
 
 
+def derive_from_premises(agenda: Agenda, attempts: Attempts, kind: str = "invariant") -> None:
+    """Tries to derive each open claim of a kind from its premises alone, and notes where that fails."""
+    left = {item.result.part for item in agenda.items if agenda.is_worth_deriving(item, ("step", "initial"))}
+    parts = (part for part in agenda.problem.parts if part.label in left and part.prop.kind == kind)
+    if not attempts or " " in agenda.options.step:  # then one obligation is asked for, and not the whole claim
+        return
+    obligations = [one for part in parts if part.prop.premises for one in agenda.problem.from_premises(part)]
+    known = _list_derivations(agenda)
+    for item in agenda.solve(obligations, attempts):
+        if item.open:
+            agenda.underived[item.result.part] = item
+        elif not _closes_cycle(item.result, known):
+            known.append(item.result)
+            agenda.underived.pop(item.result.part, None)
+            _replace_induction(agenda, [item])
+
+
 def derive_from_lemmas(agenda: Agenda, attempts: Attempts, from_premises: bool = False) -> None:
     """Tries to derive from the lemmas each invariant that induction has left open."""
     left = {item.result.part for item in agenda.items if agenda.is_worth_deriving(item, ("step", "initial"))}
-    if left:
-        found = find_following(agenda, attempts, left, from_premises)
-        follow = {item.result.part for item in found}
-        agenda.items = [*found, *(item for item in agenda.items if not is_induction_of(item.obligation, follow))]
+    if left and not agenda.options.step:  # the claims that are merely assumed may rest on this one
+        _replace_induction(agenda, find_following(agenda, attempts, left, from_premises))
+
+
+def _replace_induction(agenda: Agenda, derived: list[Item]) -> None:
+    follow = {item.result.part for item in derived}
+    agenda.items = [*derived, *(item for item in agenda.items if not is_induction_of(item.obligation, follow))]
+
+
+def _list_derivations(agenda: Agenda) -> list[ObligationResult]:
+    """A conjunct that a lemma needs in order to be defined must not be derived from that lemma, so those count too."""
+    return [item.result for item in agenda.items if item.result.kind == "follows" or is_definedness(item.obligation)]
+
+
+def _closes_cycle(derivation: ObligationResult, known: list[ObligationResult]) -> bool:
+    return not derived_from(known).get(derivation.part, frozenset()).isdisjoint(derivation.core)
 
 
 def is_induction_of(obligation: Obligation, labels: Container[str]) -> bool:
@@ -43,8 +72,7 @@ def find_following(agenda: Agenda, attempts: Attempts, only: Container[str], fro
     since they can still be proved by induction. With `from_premises`, the named premises are first tried alone."""
     problem = agenda.problem
     until = cpu_time() + agenda.seconds_left() / 2
-    # A conjunct that a lemma needs in order to be defined must not be derived from that lemma.
-    known = [item.result for item in agenda.items if item.result.kind == "follows" or is_definedness(item.obligation)]
+    known = _list_derivations(agenda)
     labels = frozenset(part.label for part in problem.parts)
     left = {label: frozenset[str]() for label in labels if label in only}  # with the hypotheses to avoid
     for part in problem.parts if from_premises else ():
@@ -60,7 +88,7 @@ def find_following(agenda: Agenda, attempts: Attempts, only: Container[str], fro
         left = {label: frozenset() for label, unused in left.items() if unused and label not in proved}
         # Of two that follow from each other, the one that needs more help is the stronger, and harder by induction.
         for item in sorted((item for item in solved if not item.open), key=lambda item: -len(item.result.core)):
-            if derived_from(known).get(item.result.part, frozenset()).isdisjoint(item.result.core):
+            if not _closes_cycle(item.result, known):
                 known.append(item.result)
                 found.append(item)
             else:  # it closes a cycle, but cores are not minimal: the rest of this one may suffice
@@ -100,6 +128,8 @@ def derive_from_proved(agenda: Agenda) -> None:
     Only conjuncts that were proved directly or derived earlier are used, so no derivation is circular.
     """
     retry_without_errors(agenda)
+    if agenda.options.step:
+        return
     problem = agenda.problem
     for part in problem.parts:
         own = [item for item in agenda.items if item.result.part == part.label]

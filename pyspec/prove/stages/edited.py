@@ -76,6 +76,7 @@ def _stays_open(agenda: Agenda, item: Item, explain: Explain) -> bool:
 
     schedule = agenda.schedule
     agenda.items = [item]
+    deriving.derive_from_premises(agenda, schedule.from_premises)
     deriving.derive_from_lemmas(agenda, (*schedule.brief, *schedule.for_deriving))
     agenda.retry((*schedule.brief, *schedule.quick))
     agenda.retry_with_witnesses((*schedule.witnesses_first, *schedule.witnesses_later))

@@ -11,7 +11,7 @@ only whether and how soon that happens. What can make a proof wrong is a cycle, 
 from __future__ import annotations
 
 import math
-from collections.abc import Container, Iterable
+from collections.abc import Container
 from contextlib import suppress
 from dataclasses import replace
 
@@ -26,15 +26,15 @@ from pyspec.prove.conditions.options import Options
 from pyspec.prove.conditions.parts import EVALUATION, keep_claims
 from pyspec.prove.conditions.slices import list_actions_without_slices
 from pyspec.prove.conditions.solve import Outcome, solver_version
-from pyspec.prove.counterexamples.confirm import Target, name_action
+from pyspec.prove.counterexamples.confirm import Target
 from pyspec.prove.counterexamples.finder import Finder
-from pyspec.prove.counterexamples.premises import PremiseGap, PremiseSearch
 from pyspec.prove.dependencies import resting, used_properties
 from pyspec.prove.edits import Edit
-from pyspec.prove.result import ObligationResult, ProofResult, PropertyProof, result_of
+from pyspec.prove.result import ProofResult, result_of
 from pyspec.prove.stages import deriving
 from pyspec.prove.stages.agenda import Agenda, Item, Progress, Tasks, is_definedness
 from pyspec.prove.stages.edited import MOST_ANNOUNCED, try_edited
+from pyspec.prove.stages.explaining import Explanations
 from pyspec.prove.stages.reserve import find_negative_constants, retry_with_reserve
 from pyspec.prove.stages.schedule import GLANCE
 from pyspec.prove.unfinished import ProofWatcher
@@ -44,6 +44,7 @@ from pyspec.prove.verdicts import of_proof, of_properties, untried
 FEW_INVARIANTS = 3
 #: Seconds for the other properties, once a proof for any size has a counterexample and has made its short attempts.
 AFTER_A_COUNTEREXAMPLE = 3.0
+FOR_EXPLAINING = 12.0  # seconds
 UNBUILT = SkippedClaim("further obligations", "there was no time to build them; raise --max-seconds")
 
 
@@ -68,13 +69,13 @@ class StagedProof:
         self._instance = instance
         self._watcher = watcher
         self._goals = keep_claims(spec, options.only)
-        is_edited = watcher is not None and watcher.edit is not None
-        self.agenda = Agenda(
-            spec, flaws, options, finite=instance is not None, is_edited=is_edited, progress=progress, watcher=watcher
-        )
+        self.agenda = Agenda(spec, flaws, options, finite=instance is not None, progress=progress, watcher=watcher)
         self._finder = Finder(spec, flaws, instance, options.cti_seconds)
-        #: By conjunct and action.
-        self._searches: dict[tuple[str, str | None], PremiseSearch] = {}
+        self._explanations = Explanations(self.agenda, spec, flaws)
+        self._is_guided = any(prop.premises for prop in spec.properties)
+        #: Kept back from the attempts, since an explanation matters most when they have used up their time.
+        self._for_explaining = min(FOR_EXPLAINING, options.max_seconds / 4) if self._is_guided and not instance else 0.0
+        self._is_out_of_time = False
         self._lacks_lemmas = instance is None and not _name_lemmas(spec)
         invariants = {part.prop.name for part in self.agenda.problem.parts if not part.prop.is_implicit}
         #: Whether the proof will most likely end in a counterexample, since nobody has written a lemma yet.
@@ -111,6 +112,7 @@ class StagedProof:
 
     def _run_stages(self, tasks: Tasks) -> None:
         agenda = self.agenda
+        last_attempt = agenda.give_up_at = agenda.deadline - self._for_explaining
         if self._instance is None:
             agenda.items = agenda.solve_easy(tasks)
             self._try_briefly()
@@ -125,7 +127,8 @@ class StagedProof:
                 deriving.retry_without_errors(agenda)
                 self._refute(quick=True, only=returned)
         deriving.reopen_cycles(agenda)
-        self._explain_undecided()
+        self._is_out_of_time = cpu_time() > last_attempt and agenda.count_open() > 0
+        self._explain_open()
 
     # ------------------------------------------------------------------------------------------------- stages
 
@@ -133,9 +136,9 @@ class StagedProof:
         """Announces what an edit leaves open, in at most half of the time."""
         if edit.actions or edit.claims:
             options = replace(self.agenda.options, max_seconds=self.agenda.seconds_left() / 2)
-            apart = Agenda(self._spec, self._flaws, options, is_edited=True)
+            apart = Agenda(self._spec, self._flaws, options)
             with suppress(OutOfTime):
-                try_edited(apart, edit, self._explain, self._announce_open)
+                try_edited(apart, edit, self._explanations.search, self._announce_open)
 
     def _try_briefly(self) -> None:
         """Makes the shortest attempts. Only a conjunct with an open obligation is derived from the others."""
@@ -145,9 +148,12 @@ class StagedProof:
         agenda.retry_with_witnesses(schedule.witnesses_first)
         if any(prop.serves for prop in self._spec.properties):  # what a rank needs nearly always follows in one state
             deriving.derive_from_lemmas(agenda, schedule.for_ranks, from_premises=True)
+        deriving.derive_from_premises(agenda, schedule.from_premises)
         if not self._lacks_lemmas:
             deriving.derive_from_lemmas(agenda, schedule.brief)
-        agenda.retry(schedule.brief)
+        agenda.retry((*schedule.brief, *schedule.from_premises))
+        # Most lemmas need their premises for induction, so it is not worth asking before.
+        deriving.derive_from_premises(agenda, schedule.from_premises, "lemma")
         if self._is_first_try:
             deriving.derive_from_lemmas(agenda, schedule.first_try_deriving)
             agenda.retry(schedule.first_try)
@@ -157,8 +163,9 @@ class StagedProof:
         """Makes the attempts that close nearly all obligations of a finished proof."""
         agenda = self.agenda
         if not self._has_enough():
+            deriving.derive_from_premises(agenda, agenda.schedule.from_premises_longer)
             deriving.derive_from_lemmas(agenda, agenda.schedule.for_deriving)
-            agenda.retry(agenda.schedule.quick)
+            agenda.retry(agenda.schedule.quick[len(agenda.schedule.from_premises) :])
             agenda.retry_with_witnesses(agenda.schedule.witnesses_later)
             retry_with_reserve(agenda, agenda.schedule.quick, ("refuted",))
 
@@ -174,6 +181,7 @@ class StagedProof:
             if agenda.ctis:  # the lemmas must change, so the other verdicts are not worth a long wait
                 agenda.give_up_at = min(agenda.give_up_at, cpu_time() + AFTER_A_COUNTEREXAMPLE)
             if not self._has_enough():
+                deriving.derive_from_premises(agenda, turn.by_induction)
                 deriving.derive_from_lemmas(agenda, turn.derive_first)
                 agenda.retry(turn.by_induction)
                 deriving.derive_from_lemmas(agenda, turn.derive_last)
@@ -233,8 +241,9 @@ class StagedProof:
             agenda.ctis[cti.target.prop] = cti
 
     def _list_unsearched(self) -> list[Item]:
-        """The open obligations, except those that have a search from their premises. That one gets further."""
-        return [item for item in self.agenda.list_as_written() if item.open and not self._find_gap([item.result])]
+        """The open obligations, except those that get a search from their premises. That one gets further."""
+        left = (item for item in self.agenda.list_as_written() if item.open and item.result.kind != "follows")
+        return [item for item in left if not self._explanations.find_gap(item.result)]
 
     def _refute(self, quick: bool = False, seconds: float = math.inf, only: Container[str] | None = None) -> None:
         """Searches for a counterexample to induction for each property with open obligations. With `quick`, only the
@@ -266,32 +275,19 @@ class StagedProof:
             names |= {one.prop for one in left if not one.prop}
         agenda.ctis |= self._finder.nearby(names, agenda.give_up_at)
 
-    def _explain_undecided(self) -> None:
-        """Where the solver has given up in a proof with premises, searches for counterexamples from those."""
+    def _explain_open(self) -> None:
+        """Explains the first open claims. In a proof without premises, they get only the solver's counts."""
         agenda = self.agenda
-        if self._instance is None and not agenda.ctis and any(prop.premises for prop in self._spec.properties):
-            first_open = {item.result.prop: item for item in reversed(agenda.list_as_written()) if item.open}
-            for item in list(first_open.values())[-MOST_ANNOUNCED:]:
-                self._explain(item, agenda.options.cti_seconds)
-
-    def _explain(self, item: Item, seconds: float) -> PremiseGap | None:
-        """Starts or continues the search from the premises of an open obligation."""
-        agenda = self.agenda
-        target = Target.of(item.obligation)
-        if target.kind != "step":
-            return None
-        search = self._searches.setdefault(
-            (target.label, target.action), PremiseSearch(self._spec, target, self._flaws)
-        )
-        search.run(min(cpu_time() + min(seconds, agenda.options.cti_seconds), agenda.give_up_at))
-        if search.gap is not None and not search.gap.excluded_by:
-            agenda.ctis[target.prop] = search.gap.cti
-        return search.gap
-
-    def _find_gap(self, results: Iterable[ObligationResult]) -> PremiseGap | None:
-        """What a search from the premises has found for the first of these obligations that is still open."""
-        keys = ((result.part, name_action(result.action)) for result in results if result.status != "proved")
-        return next(filter(None, (self._searches[key].gap for key in keys if key in self._searches)), None)
+        if self._instance is not None or not (self._is_guided or self._watcher or agenda.options.step):
+            return
+        first_open = {item.result.prop: item for item in reversed(agenda.list_as_written()) if item.open}
+        if agenda.ctis:  # the other claims are not reported
+            first_open = {name: item for name, item in first_open.items() if name in agenda.ctis}
+        chosen = list(first_open.values())[-MOST_ANNOUNCED:]
+        agenda.give_up_at = agenda.deadline
+        seconds = agenda.seconds_left() if self._is_guided else 0.0
+        for item in reversed(chosen):
+            self._explanations.explain(item, min(seconds / len(chosen), agenda.options.cti_seconds))
 
     # ------------------------------------------------------------------------------------------------ results
 
@@ -299,10 +295,7 @@ class StagedProof:
         assert self._watcher is not None
         goal = keep_claims(self._spec, [item.result.prop])
         claim = of_properties(goal, [item.result], self.agenda.ctis, {}, complete=True)[0]
-        self._watcher.on_open(self._add_gap(claim))
-
-    def _add_gap(self, claim: PropertyProof) -> PropertyProof:
-        return replace(claim, gap=self._find_gap(claim.obligations)) if claim.fate == "undecided" else claim
+        self._watcher.on_open(self._explanations.add_to(claim))
 
     @property
     def _setting(self) -> str:
@@ -318,7 +311,7 @@ class StagedProof:
 
     def _conclude(self, satisfiable: str, seconds: float, built: float) -> ProofResult:
         agenda = self.agenda
-        results = [item.result for item in agenda.list_as_written()]
+        results = self._explanations.list_results()
         properties = of_properties(self._goals, results, agenda.ctis, agenda.problem.unsupported, agenda.complete)
         used = used_properties(properties) | agenda.options.only
         lemmas = _name_lemmas(self._goals)
@@ -331,7 +324,7 @@ class StagedProof:
             self._spec.name,
             self._setting,
             verdict,
-            tuple(map(self._add_gap, properties)),
+            tuple(map(self._explanations.add_to, properties)),
             assumed(self._spec, agenda.problem.encoder.u, {label for result in results for label in result.core}),
             solver_version(),
             seconds,
@@ -340,7 +333,7 @@ class StagedProof:
             tuple(name for name in lemmas if name in used),
             self._flaws,
             not_covered(self._spec),
-            cpu_time() > agenda.deadline or not agenda.complete,
+            self._is_out_of_time or cpu_time() > agenda.deadline or not agenda.complete,
             satisfiable,
             omissions,
         )

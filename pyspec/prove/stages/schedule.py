@@ -9,6 +9,7 @@ from pyspec.prove.conditions.solve import (
     BRIEF,
     DERIVING,
     GUIDED,
+    GUIDED_LONGER,
     LIKELY,
     PATIENT,
     QUICK,
@@ -44,6 +45,9 @@ class Schedule:
     #: The first attempt at a refinement with witnesses, and the others.
     witnesses_first: Attempts
     witnesses_later: Attempts
+    #: From the premises of a claim. The first get their turn at every obligation before any gets the longer ones.
+    from_premises: Attempts
+    from_premises_longer: Attempts
     #: To derive what a rank needs from its premises.
     for_ranks: Attempts
     brief: Attempts
@@ -71,16 +75,18 @@ def plan_attempts(problem: Obligations) -> Schedule:
     quick = WRITTEN_OUT if is_finite else QUICK
     if problem.encoder.u.configurations:
         quick = configured(len(problem.parts))
-    if is_guided:
-        quick = (*GUIDED, *quick)
+    guided, guided_longer = (GUIDED, GUIDED_LONGER) if is_guided else ((), ())
+    quick = (*guided, *guided_longer, *quick)
     plainest, *other_quick = quick
     with_instances = LIKELY[0]
-    deriving = quick[:6] if is_guided else (plainest, with_instances, *other_quick[:3])
+    deriving = (*GUIDED, GUIDED_LONGER[0]) if is_guided else (plainest, with_instances, *other_quick[:3])
     shorter, longer = LIKELY[:5], LIKELY[5:]
     return Schedule(
         witnesses_first=QUICK[:1],
         witnesses_later=(*QUICK[1:], *LIKELY, *SELECTIVE),
-        for_ranks=quick[: len(GUIDED)],
+        from_premises=guided,
+        from_premises_longer=guided_longer,
+        for_ranks=quick[: len(GUIDED) + len(GUIDED_LONGER)],
         brief=BRIEF,
         first_try_deriving=(plainest, with_instances),
         first_try=(plainest,),

@@ -37,6 +37,7 @@ from pyspec.run.verbs.prove import exporting
 from pyspec.run.verbs.prove.explaining import explain_file
 from pyspec.run.verbs.prove.explaining import write as write_fragment
 from pyspec.run.verbs.prove.interim import InterimReport, News, OpenNews
+from pyspec.run.verbs.prove.one_step import STEP_SECONDS, attempt_step
 from pyspec.run.verbs.prove.proof_files import has_proof_beside, point_to_proofs
 from pyspec.run.verbs.prove.proving import Asked, has_laws, prove_file
 from pyspec.run.verbs.prove.retrying import call_with_retry
@@ -108,6 +109,7 @@ def prove(
     consts: Constants = (),
     flaws: Names = (),
     only: Names = (),
+    step: str | None = None,
     seconds: float = 20.0,
     max_seconds: float | None = None,
     threads: int | None = None,
@@ -128,15 +130,18 @@ def prove(
 
     `seconds` limits the solver's work on each obligation, `max_seconds` the CPU time for each file. The solver runs in
     a child process. `export` is a folder for the obligations as SMT-LIB; with `recheck`, cvc5 must confirm each.
-    `only` names the properties to prove; those that their proofs use are proved too.
+    `only` names the properties to prove; those that their proofs use are proved too. `step` names one obligation
+    to attempt, with all else assumed.
     """
     positive(seconds=seconds, max_seconds=max_seconds, threads=threads)
-    limit = max_seconds or (120.0 if suggest else 1800.0 if needed else 600.0)
+    limit = max_seconds or (120.0 if suggest else 1800.0 if needed else STEP_SECONDS if step else 600.0)
     asked = Asked(model, as_constants(consts), as_names(flaws), seconds, limit, threads, laws=laws, needed=needed)
     asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
     asked = replace(asked, export=None if export is None else str(export), recheck=recheck, only=as_names(only))
+    asked = replace(asked, step=" ".join((step or "").split()))
     _refuse_conflicts(asked, suggest, explain)
-    make: Make = partial(_within_limit, _explain if explain else _suggest if suggest else _prove, asked)
+    task = attempt_step if asked.step else _explain if explain else _suggest if suggest else _prove
+    make: Make = partial(_within_limit, task, asked)
     names, out, reports = located(specs), Transcript(on_line), []
     paths = [_for(asked, suggest, path) for path in spec_files(names) if not laws or has_laws(path, limit)]
     if not paths:
@@ -172,11 +177,15 @@ def _refuse_conflicts(asked: Asked, suggest: bool, explain: bool) -> None:
     """Raises UsageError for options that cannot be combined."""
     if asked.scripts and (suggest or explain):
         raise UsageError("--export and --recheck cannot be combined with --suggest or --explain")
+    is_for_a_model = asked.model is not None or asked.consts
+    if asked.step and (suggest or explain or is_for_a_model or asked.only or asked.needed or asked.scripts):
+        others = "-m, --const, --property, --suggest, --explain, --needed, --export or --recheck"
+        raise UsageError(f"--step cannot be combined with {others}")
     if asked.only and (suggest or explain or asked.needed):
         raise UsageError("--property cannot be combined with --suggest, --explain or --needed")
     if asked.needed and (suggest or explain or asked.laws):
         raise UsageError("--needed cannot be combined with --suggest, --explain or --laws")
-    if explain and (suggest or asked.model is not None or asked.consts):
+    if explain and (suggest or is_for_a_model):
         raise UsageError("--explain is for proofs for any size: it cannot be combined with --suggest, -m or --const")
 
 

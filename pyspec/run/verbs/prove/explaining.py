@@ -24,7 +24,6 @@ WITNESS = (
     "record the witness of `exists` in a ghost variable (a set of pairs) and state the lemma over that; or find a "
     "strong enough lemma that uses only `all`"
 )
-PREMISES = "name the few lemmas that the proof needs (`lemma c from a, b: ...`), so that the others are left out"
 REMEDIES = "the manual's page on proving has more remedies, under 'When it is undecided'"
 ORDER = (
     "where only the order matters, compare elements of an `ordered sort` (without `next`, `prev`, `index`); sums and "
@@ -142,7 +141,6 @@ def write_open(out: Printer, report: FragmentAnalysis) -> None:
         say(out, "  `pyspec prove --explain` shows why")
     else:
         _write_causes(out, report)
-    say(out, f"hint: {PREMISES}")
     say(out, f"hint: {REMEDIES}")
 
 

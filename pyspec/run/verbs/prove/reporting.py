@@ -50,8 +50,10 @@ VERDICTS: dict[str, ClaimVerdict] = {"refuted": "not inductive", "untried": "not
 def report_claim(prop: PropertyProof) -> ClaimProofReport:
     """The report of one property."""
     from pyspec.check.search import diagnostic_of
+    from pyspec.prove.conditions.parts import FROM_PREMISES
     from pyspec.prove.counterexamples.confirm import name_action
 
+    own = [one for one in prop.obligations if one.kind != "defined"]
     actions = (name_action(one.action) for one in prop.obligations if one.status != "proved")
     return {
         "name": prop.name,
@@ -72,6 +74,9 @@ def report_claim(prop: PropertyProof) -> ClaimProofReport:
         "premises": list(prop.premises),
         "open_actions": list(dict.fromkeys(filter(None, actions))),
         "premise_gap": _report_gap(prop.gap) if prop.gap else None,
+        "derived": bool(own) and all(one.status == "proved" and one.name.endswith(FROM_PREMISES) for one in own),
+        "not_derived": _report_gap(prop.not_derived) if prop.not_derived else None,
+        "lost_in": [{"where": at.text, "line": at.line, "instances": number} for at, number in prop.lost_in],
         **place(prop.span),
     }
 

@@ -23,6 +23,7 @@ class Asked:
     export: str | None = None
     recheck: bool = False
     only: tuple[str, ...] = ()
+    step: str = ""
 
     @property
     def scripts(self) -> bool:

@@ -120,6 +120,14 @@ class PremiseGapReport(TypedDict):
     excluded_by: list[str]
 
 
+class InstancesReport(TypedDict):
+    """A formula, and how often the solver instantiated its quantifiers in one short attempt."""
+
+    where: str
+    line: int
+    instances: int
+
+
 class ClaimProofReport(ClaimReport):
     """One property of a proof."""
 
@@ -137,6 +145,9 @@ class ClaimProofReport(ClaimReport):
     premises: list[str]
     open_actions: list[str]
     premise_gap: PremiseGapReport | None
+    derived: NotRequired[bool]  # whether it follows from its premises alone
+    not_derived: NotRequired[PremiseGapReport | None]  # a state in which they hold, and it does not
+    lost_in: NotRequired[list[InstancesReport]]
 
 
 class ObligationReport(TypedDict):
@@ -204,6 +215,7 @@ class ProofReport(FileFields):
     only_searched: NotRequired[list[str]]  # all claims that were
     hints: NotRequired[list[str]]
     interrupted: NotRequired[bool]
+    step: NotRequired[str]  # as in `Asked`
     why_open: NotRequired[FragmentAnalysis]
     rechecked: NotRequired[bool]
     exported: NotRequired[ExportedScripts]

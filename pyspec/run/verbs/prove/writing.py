@@ -12,11 +12,11 @@ from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.scope import omit_off
 from pyspec.run.reports.text import Line, Printer, plain
-from pyspec.run.reports.untried import write_check_command
+from pyspec.run.reports.untried import write_check_command, write_command
 from pyspec.run.search.source import source_of
 from pyspec.run.verbs.prove import explaining, exporting, needed
 from pyspec.run.verbs.prove.falsifying import break_line
-from pyspec.run.verbs.prove.open_claims import list_open, name_place, write_open
+from pyspec.run.verbs.prove.open_claims import is_explained, list_open, name_place, write_open
 from pyspec.run.verbs.prove.schema import ClaimProofReport, InvalidFileReport, ProofReport
 from pyspec.run.verbs.prove.scope import (
     CLAIMS,
@@ -66,6 +66,12 @@ def write(out: Printer, report: ProofReport | InvalidFileReport, early: Sequence
         head = Line.assemble(head, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
     out.print(head)
     out.print(_numbers(report))
+    if "step" in report:
+        _write_step(out, report)
+        return
+    if _is_only_unfinished(report):
+        _write_unfinished(out, report, early)
+        return
     if not _is_clean_pass(report):
         _write_table(out, report)
     _write_claims(out, report, early)
@@ -75,6 +81,54 @@ def write(out: Printer, report: ProofReport | InvalidFileReport, early: Sequence
     if _lacks_only_refinement(report):
         write_wrapped(out, "hint: only refinement is unproved; --no-refinement leaves it to `pyspec check`")
     out.print(_conclusion(report))
+
+
+def _write_step(out: Printer, report: ProofReport) -> None:
+    _write_claims(out, report, ())
+    if list_open(report["properties"]) or any(claim["problem"] for claim in report["properties"]):
+        out.print(_conclusion(report))
+        return
+    if uses := [label for claim in report["properties"] for label in claim["needs"]]:
+        write_wrapped(out, f"its proof uses: {', '.join(uses)}")
+    out.print(
+        Line(plain(f"{report['step']} holds, if the rest does; only a run without --step is a proof"), "bold yellow")
+    )
+
+
+def _is_only_unfinished(report: ProofReport) -> bool:
+    """Whether a proof was stopped before it ended, with no failure so far."""
+    verdicts = {claim["verdict"] for claim in report["properties"]}
+    is_stopped = report["out_of_time"] or report.get("interrupted", False)
+    return is_stopped and "undecided" in verdicts and verdicts <= {"proved", "depends", "undecided"}
+
+
+def _write_unfinished(out: Printer, report: ProofReport, early: Sequence[ClaimProofReport]) -> None:
+    open_claims = list_open(report["properties"])
+    for claim in filter(is_explained, open_claims):
+        if not any(_shows_the_same(claim, other) for other in early):
+            write_open(out, claim)
+    statuses = [one["status"] for one in report["obligations"]]
+    cause = "interrupted" if report.get("interrupted") else "the time limit (--max-seconds) was reached"
+    proved = f"{statuses.count('proved'):,} of {plural(len(statuses), 'obligation')} are proved"
+    out.print(Line(f"  {cause}: {proved}, and nothing has failed", "yellow"))
+    out.print("  to go on, run it again; unless you pass --no-cache, what is proved is kept")
+    _write_next_steps(out, report)
+    for hint in report.get("hints", ()):
+        write_wrapped(out, f"hint: {hint}")
+    out.print(_conclusion(report))
+
+
+def _write_next_steps(out: Printer, report: ProofReport) -> None:
+    if not _may_have_bug(report):
+        return
+    flaws = [word for flaw in report["flaws"] for word in ("--flaw", flaw)]
+    undecided = [claim for claim in list_open(report["properties"]) if claim["verdict"] == "undecided"]
+    if report["setting"] == "any size" and (steps := [name for claim in undecided for name in claim["open"]]):
+        out.print(f"  to work on one step: {write_command('prove', report['file'], [*flaws, '--step', steps[0]])}")
+    if not flaws:
+        out.print(f"  to search for lemmas: {write_command('prove', report['file'], ['--suggest'])}")
+    if not _is_only_unfinished(report):
+        out.print(f"  to look for a bug in larger models: {write_check_command(report['file'], [*flaws, '--larger'])}")
 
 
 def _write_table(out: Printer, report: ProofReport) -> None:
@@ -142,7 +196,7 @@ def _write_claims(out: Printer, report: ProofReport, early: Sequence[ClaimProofR
 def _shows_the_same(claim: ClaimProofReport, other: ClaimProofReport) -> bool:
     if claim["trace"]:
         return claim["trace"] == other["trace"] and claim["name"] == other["name"]
-    return claim["open"] == other["open"] and claim["premise_gap"] == other["premise_gap"]
+    return all(claim.get(key) == other.get(key) for key in ("open", "premise_gap", "not_derived", "lost_in"))
 
 
 def _is_clean_pass(report: ProofReport) -> bool:
@@ -214,12 +268,19 @@ def _lacks_only_refinement(report: ProofReport) -> bool:
     return unproved == {"refines"} and _may_have_bug(report)
 
 
+def _write_derivations(out: Printer, claims: Sequence[ClaimProofReport]) -> None:
+    if derived := [claim["name"] for claim in claims if claim.get("derived")]:
+        out.print(plain(f"  derived from their premises: {name_first(derived, 85)}"))
+    invariants = (claim for claim in claims if claim["kind"] == "invariant" and claim.get("premises"))
+    if others := [claim["name"] for claim in invariants if claim["verdict"] == "proved" and not claim.get("derived")]:
+        out.print(plain(f"  proved, but not by a derivation from their premises: {name_first(others, 60)}"))
+
+
 def _write_rest(out: Printer, report: ProofReport) -> None:
     if report.get("why_open"):
         explaining.write_open(out, report["why_open"])
-    if _may_have_bug(report):
-        flaws = [word for flaw in report["flaws"] for word in ("--flaw", flaw)]
-        out.print(f"  to look for a bug in larger models: {write_check_command(report['file'], [*flaws, '--larger'])}")
+    _write_next_steps(out, report)
+    _write_derivations(out, report["properties"])
     needed.write(out, report)
     scope = VerdictScope.from_json({"assumed": report["axioms"], **report})
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if _is_clean_pass(report) else None
