@@ -8,13 +8,14 @@ from pyspec.lang import core
 #: Each list is what the system's page gives for `then`.
 _USUAL = {
     "binlog_nodes": ("flush", "commit", "answer"),
-    "paxos_nodes": ("prepare",),
+    "paxos_nodes": ("prepare", "propose", "on_Accept", "learn", "give_up", "raise_promise"),
     "pbft_nodes": ("pre_prepare", "accept", "prepare", "execute"),
     "raft": ("advance_commit", "client_request"),
     "replica_set_nodes": (
         "vote", "step_down", "client_write", "roll_back_oplog", "append_oplog", "advance_commit_point",
         "learn_commit_point",
     ),
+    "zab_nodes": ("promise_itself", "lead", "request", "deliver", "forget"),
 }  # fmt: skip
 
 

@@ -36,6 +36,18 @@ class QuorumAudit:
         counted = (steps.carriers[name] for name in traffic.shown.intersection(rules.awaited))
         self._pools = sorted(carrier.var for carrier in counted if carrier.network == "set")
         self._arrived: dict[tuple[str, str], set[Rec]] = defaultdict(set)  # by node and pool
+        self._at_unnamed: dict[str, Variables] = {}  # the state when each node last read a message without a name
+
+    def note_unnamed(self, node: str, state: Variables) -> None:
+        """Notes that a node has read something which may tell it of any message that has been sent."""
+        self._at_unnamed[node] = state
+
+    def may_have_heard(self, node: str, known: Variables, step: ChangingStep, view: Any) -> bool:
+        """Whether such a message explains a later step, as a decision that has waited in the node's queue does."""
+        if (earlier := self._at_unnamed.get(node)) is None:
+            return False
+        heard = known | {pool: known[pool] | earlier[pool] for pool in self._pools}
+        return self._does_same(heard, (step.action.name, step.args), step, view) or self._has_rival(heard, step, view)
 
     def find_known_state(self, node: str, step: ChangingStep, view: Any) -> Variables | None:
         """The state before a step with only the messages that have reached its node, if the step needs another."""
@@ -55,10 +67,13 @@ class QuorumAudit:
 
     def find_unarrived(self, known: Variables, step: ChangingStep, view: Any) -> UnarrivedMessage | None:
         """A message that such a step needs, unless another step makes the same change of the view from that state."""
-        # The proposal may name one message of a quorum where another, which has arrived, does as well.
-        if any(self._does_same(known, call, step, view) for call in self._list_calls(known, step)):
+        if self._has_rival(known, step, view):
             return None
         return UnarrivedMessage(self._find_needed(known, step, view), self._find_false_guard(known, step))
+
+    def _has_rival(self, state: Variables, step: ChangingStep, view: Any) -> bool:
+        """The proposal may name one message of a quorum where another, which has arrived, does as well."""
+        return any(self._does_same(state, call, step, view) for call in self._list_calls(state, step))
 
     def _list_calls(self, state: Variables, step: ChangingStep) -> Iterator[Call]:
         steps, name = self._steps, step.action.name
