@@ -24,6 +24,7 @@ from pyspec.inference.last_steps import CutStep, list_endings
 from pyspec.inference.mail import MessageHistory, SentMessage, Taken
 from pyspec.inference.observations import Change
 from pyspec.inference.outgoing import Depth, Outgoing, aim_at
+from pyspec.inference.patterns import is_exact
 from pyspec.inference.process_steps import ProcessFollower
 from pyspec.inference.stepper import ENVIRONMENT, Lazy, Move, Position, Rule, Stepper, Values
 from pyspec.inference.targets import Step, Target, Targets, Witness, reboot, status_moves
@@ -55,6 +56,13 @@ Endings = Mapping[int, tuple[Taken, ...]]
 def _remaining(distances: list[int]) -> float:
     """Return the rank of distances. It grows slowly, since one message may change a number by any amount."""
     return sum([math.log2(1 + distance) for distance in distances if distance])
+
+
+def _shows_all_it_sent(change: Change) -> bool:
+    """Return whether each receiver of a step got a message that is known whole. No other ending would send more."""
+    informed = {message.receiver for message in change.messages}
+    is_whole = all(is_exact(message.pattern) for message in change.messages)
+    return bool(informed) and is_whole and informed.issuperset(change.receivers)
 
 
 class _Path(NamedTuple):
@@ -165,7 +173,7 @@ class Greedy:
             return None
         target = self._targets.of(failed)
         for index in self.messages.list_origins(failed.node):
-            if index not in self._cut_steps:
+            if index not in self._cut_steps or _shows_all_it_sent(self._cut_steps[index].change):
                 continue
             self.messages.begin(target.numbers(self.owns[failed.node], self.shared))
             cut = self._cut_steps[index]
