@@ -353,6 +353,11 @@ class Checker:
             return replace(outcome, verdict="unknown", reason=(*outcome.reason, line))
         return outcome
 
+    def check_views(self, observations: Sequence[Observation], start: int) -> Outcome | None:
+        """Return the violation of an invariant that the views show by themselves from an observation on, if any."""
+        outcome = RunCheck(self._models, self._showable, observations, Budget()).check_views(Outcome("unknown", start))
+        return outcome if outcome.verdict == "violated" else None
+
     def estimate(self, observations: Sequence[Observation], effort: int, tries: int) -> Outcome:
         """Like `check`, for a run that is expected to fail at its end. It gives up sooner, and has no diagnosis."""
         self._models.trim()

@@ -19,6 +19,7 @@ from pyspec.inference.patterns import Partial, contrast, is_exact, text
 from pyspec.inference.rewrite import filtered
 from pyspec.inference.stepper import Move, Position, Rule, Stepper
 from pyspec.inference.targets import Target, reboot
+from pyspec.inference.wire import read_pool
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.model.data.domains import cardinality, values_of
@@ -232,11 +233,14 @@ class Diagnosis:
         return executed
 
     def _find_false_guards(self, messages: Sequence[Rec]) -> dict[str, list[str]]:
-        """Return the false guards of the steps that would otherwise lead to the target, by action."""
+        """Return the false guards of the steps that would otherwise lead to the target: each action's nearest."""
         refusals: dict[str, list[str]] = {}
-        for move, state in self.list_attempts(messages):
+        fitting = [one for one in self.list_attempts(messages) if not self._target.distance(one[0].own, one[0].shared)]
+        actions = list(dict.fromkeys(move.rule for move, _ in fitting))
+        fitting.sort(key=lambda one: (actions.index(one[0].rule), self._rank_arguments(one[0], messages)))
+        for move, state in fitting:
             name = move.rule.action.name
-            if name in refusals or self._target.distance(move.own, move.shared):
+            if name in refusals:
                 continue
             ends = [ran for ran in self._run_statements(move, state) if ran.ends]
             if ends:
@@ -249,16 +253,33 @@ class Diagnosis:
                 break
         return refusals
 
+    def _rank_arguments(self, move: Move, messages: Sequence[Rec]) -> tuple[int, int]:
+        """Rank an action by the messages that carry its arguments: first those just received, then all that guards read.
+
+        `learn(round, value)` would make the same change with any round. The program meant one that has votes.
+        """
+        if move.received is not None:  # the likeliest message comes first already
+            return 0, 0
+        arguments = move.args[move.rule.action.role is not None :]
+        stepper = self._stepper
+        sets = [name for name, info in stepper.network.carriers.items() if info.network == "set"]
+        sent = [message for name in sets for message in read_pool(stepper, self._position.shared, name)]
+
+        def count_carriers(among: Sequence[Rec]) -> int:
+            return sum(all(one == message or one in message._values for one in arguments) for message in among)
+
+        return -count_carriers(messages), -count_carriers(sent)
+
     def _describe_nearest(self, messages: Sequence[Rec], reported: set[str]) -> list[str]:
         """Return what the step that comes closest to the target does, and the conditions that decide it."""
         target = self._target
         position = self._position
 
-        def rank(attempt: tuple[Move, Any]) -> tuple[bool, int, bool]:
+        def rank(attempt: tuple[Move, Any]) -> tuple[bool, int, bool, int]:
             apart = target.distances(attempt[0].own, attempt[0].shared)
             is_handler = attempt[0].received is not None
             # A call or a timer is far likelier to be a wrong action than the late handling of a message.
-            return is_handler and not self.has_received, sum(map(bool, apart)), not is_handler
+            return is_handler and not self.has_received, sum(map(bool, apart)), not is_handler, sum(apart)
 
         before = target.distances(position.own, position.shared)
         wrong = {shown.variable for shown, distance in zip(target.view, before, strict=True) if distance}

@@ -62,6 +62,8 @@ def list_guards(instances: Instances, stepper: Stepper) -> dict[Span, str]:
     def is_bound(condition: core.Expr) -> bool:
         if isinstance(condition, core.Op) and condition.op == "and":
             return all(map(is_bound, condition.args))
+        if isinstance(condition, core.Const):  # the switch of a variant
+            return True
         return any(isinstance(node, core.Const) and node.name in instances.lifted for node in descendants(condition))
 
     return {

@@ -15,7 +15,7 @@ _USUAL = {
         "vote", "step_down", "client_write", "roll_back_oplog", "append_oplog", "advance_commit_point",
         "learn_commit_point",
     ),
-    "zab_nodes": ("promise_itself", "lead", "request", "deliver", "forget"),
+    "zab_nodes": ("deliver", "forget"),
 }  # fmt: skip
 
 

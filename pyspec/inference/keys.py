@@ -26,9 +26,10 @@ from pyspec.judge.record import LeniencyTally
 
 
 class Unlisted(Enum):
-    """The view of a key that a node has stopped listing."""
+    """The view of a key that a node has stopped listing, or shows as `...`."""
 
     KEY = "unlisted"
+    DISCARDED = "discarded"
 
 
 @dataclass(frozen=True)
@@ -98,14 +99,38 @@ class KeyedRun:
         for key in sorted(doubtful, key=lambda key: by_key[key].index or 0):
             whole = self.make_whole_run(key)
             # Giving up takes long, so after the first time the other keys only get the fast search.
-            outcome = self._checker.check(whole.observations, **({**limits, "effort": 0} if undecided else limits))
+            outcome = self._check_whole(key, whole, {**limits, "effort": 0} if undecided else limits)
             by_key[key] = outcome
-            sample = (whole, outcome)
+            sample = (whole, outcome) if self._find_end(key) is None else None
             if outcome.verdict == "unknown":
                 undecided = undecided or KeyedOutcome(self._name_key(outcome, key), by_key, key)
             elif outcome.verdict != "accepted":
                 return KeyedOutcome(self._name_key(outcome, key), by_key, key)
         return undecided or KeyedOutcome(_add_up(list(by_key.values())), by_key, sample=sample)
+
+    def _check_whole(self, key: Hashable, whole: KeyRun, limits: Mapping[str, Any]) -> Outcome:
+        """Return the verdict on a key. Past the end of its steps, only its views can show that it is wrong."""
+        end = self._find_end(key)
+        outcome = self._checker.check(whole.observations[:end], **limits)
+        if outcome.verdict == "accepted" and end is not None:
+            return self._checker.check_views(whole.observations, end) or outcome
+        return outcome
+
+    def _find_end(self, key: Hashable) -> int | None:
+        """Return the first observation in which a node that has discarded a key sends a message for all keys.
+
+        The node no longer has the state that would explain that message, but its receivers may still act on it.
+        """
+        discarders: set[str] = set()
+        for index, seen in enumerate(self._observations):
+            changed = self._views.get(index, {})
+            if changed.get(key) is Unlisted.DISCARDED:
+                discarders.add(seen.node)
+            elif key in changed:
+                discarders.discard(seen.node)
+            if seen.node in discarders and any(one.key != key for one in self._select(seen.messages, key)):
+                return index
+        return None
 
     def _name_key(self, outcome: Outcome, key: Hashable) -> Outcome:
         first, *lines = outcome.reason
@@ -169,7 +194,8 @@ class KeyedRun:
             seen = self._observations[index]
             node = seen.node
             changed = self._views.get(index, {})
-            listed.update(((node, name), changed[name]) for name in (key, ...) if name in changed)
+            renewed = (name for name in (key, ...) if changed.get(name, Unlisted.DISCARDED) is not Unlisted.DISCARDED)
+            listed.update(((node, name), changed[name]) for name in renewed)
             view = None
             if seen.view is not None:
                 candidates = (listed.get((node, name), Unlisted.KEY) for name in (key, ...))

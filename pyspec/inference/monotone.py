@@ -18,9 +18,13 @@ Fact = tuple[object, object]
 
 
 def never_decreasing(spec: core.Spec, actions: Iterable[core.Action]) -> set[str]:
-    """Return the integers, sets and sequences, and maps to them, that by the text of these actions only grow."""
+    """Return the integers, sets and sequences, and maps to them, that by the text of these actions only grow.
+
+    An integer may be optional, as a ballot is. `none` is then its least value.
+    """
     values = {var.name: var.type.value if isinstance(var.type, ty.Map) else var.type for var in spec.vars}
     growing = {name for name, of in values.items() if isinstance(of, ty.Range | ty.Set | ty.Seq)}
+    growing |= {name for name, of in values.items() if isinstance(of, ty.Option) and isinstance(of.item, ty.Range)}
     for action in actions:
         ranges = [param for param in action.params if isinstance(param.domain, core.Op) and param.domain.op == "range"]
         # The domains in `ranges` are operators, which the type checker does not remember.
@@ -107,6 +111,13 @@ class _Known:
             return []
         if cond.op == "and":
             return [fact for part in cond.args for fact in self._facts_of(part)]
+        match cond.args:
+            # This is how `old <= new` is lowered where `old` is optional.
+            case (
+                core.Op(op="eq", args=(old, core.Lit(value=None))),
+                core.Op(op="lt" | "le", args=(core.Op(op="unwrap", args=(compared,)), new)),
+            ) if cond.op == "or" and _shape(compared) == _shape(old):
+                return [(old, core.Op(old.type, "some", (new,)))]
         # A strict inequality is kept as a weak one, which is all that `_grows` needs.
         facts: list[Fact] = []
         if cond.op in ("lt", "le", "eq"):

@@ -100,6 +100,8 @@ def size(pattern: Pattern) -> int:
 
 def exceeds(value: Any, pattern: Pattern) -> bool:
     """Return whether a value is a greater integer or a longer sequence than a pattern, or a set with more in it."""
+    if value is None or pattern is None:  # `none` is less than every integer
+        return value is not None
     if type(pattern) is int:
         return bool(value > pattern)
     if type(pattern) is frozenset:

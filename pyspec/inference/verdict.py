@@ -27,7 +27,7 @@ from pyspec.inference.headroom import measure
 from pyspec.inference.models import Models
 from pyspec.inference.observations import Change, Observation, changes, clocks, list_arrived
 from pyspec.inference.outcome import Outcome
-from pyspec.inference.patterns import is_exact, text
+from pyspec.inference.patterns import exceeds, is_exact, text
 from pyspec.inference.properties import TooSmall
 from pyspec.inference.proposal import propose
 from pyspec.inference.rollback import mark_losses, rolled_back
@@ -249,7 +249,7 @@ class RunCheck:
                 if undone and undone.verdict == "unknown" and decided.gave_up is None:
                     decided.gave_up = "it is not known whether other nodes depend on what the crash lost"
                 failure = self._report_failure(decided, greedy if decided.change is failed else None, before)
-                return self._check_views(failure) if failure.verdict == "unknown" and self._budget.effort else failure
+                return self.check_views(failure) if failure.verdict == "unknown" and self._budget.effort else failure
             prefix = (decided, until)
             repairs = repairs + 1
 
@@ -306,17 +306,22 @@ class RunCheck:
         if failed.unseen:
             return False
         for shown in failed.view:
-            if shown.variable not in stepper.growing_while_up or type(shown.pattern) is not int:
+            if shown.variable not in stepper.growing_while_up or not isinstance(shown.pattern, int | None):
                 continue
             is_private = shown.variable in stepper.private[failed.node]
+            is_kept = shown.variable in stepper.growing and shown.variable in self._stable - self._list_crash_writes()
             for observation in reversed(self._observations[: failed.index + 1]):
-                if observation.kind == "crash" and (observation.node == failed.node or not is_private):
+                if observation.kind == "crash" and not is_kept and (observation.node == failed.node or not is_private):
                     break
                 views = observation.view or ()
                 earlier = [old.pattern for old in views if (old.variable, old.key) == (shown.variable, shown.key)]
-                if any(type(value) is int and value > shown.pattern for value in earlier):
+                if any(type(value) is int and exceeds(value, shown.pattern) for value in earlier):
                     return True
         return False
+
+    def _list_crash_writes(self) -> set[str]:
+        rules = (rule for rule in self._stepper.rules if rule.action.kind == "fault" or rule.action.restarts)
+        return {variable for rule in rules for variable in rule.writes}
 
     def _loses_for_good(self, failed: Change) -> bool:
         """Return whether a crash has only lost values, of which one is changed by no crash and no `restart action`.
@@ -325,8 +330,7 @@ class RunCheck:
         """
         if not failed.lost or failed.renewed:
             return False
-        rules = (rule for rule in self._stepper.rules if rule.action.kind == "fault" or rule.action.restarts)
-        kept = failed.lost.difference(*(rule.writes for rule in rules))
+        kept = failed.lost - self._list_crash_writes()
         known = [shown.variable for shown in (*self._find_last_view(failed), *failed.view) if shown.exact]
         return any(known.count(name) == 2 for name in kept.intersection(self._stepper.private[failed.node]))
 
@@ -583,7 +587,7 @@ class RunCheck:
             return None
         return None if witness.steps and witness.steps[0].observation <= first.index else first.index
 
-    def _check_views(self, undecided: Outcome) -> Outcome:
+    def check_views(self, undecided: Outcome) -> Outcome:
         """Return a violation that the views show by themselves, or else the verdict `undecided`.
 
         Any run of the specification that explains the views has that state, so the program fails either way.

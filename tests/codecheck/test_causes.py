@@ -59,6 +59,32 @@ def test_a_decision_without_a_name_is_only_assumed():
     assert any("unarrived_messages: 1" in line for line in result.scope.assumed)
 
 
+class QueuesDecisions(Announces):
+    def on_decided(self, sender, key, value):
+        asyncio.get_running_loop().call_later(0.1, super().on_decided, sender, key, value)
+
+
+def test_a_decision_without_a_name_may_wait_in_a_queue():
+    assert replay(adapt(OneBox, {"program": QueuesDecisions}), "n1", events=DEAF).verdict == "passed"
+
+
+class CountsTwiceAfterPing(CountsTwice):
+    def ask(self, key, value):
+        self.me.send("n3", ("Ping", key, value))
+        asyncio.get_running_loop().call_later(0.2, super().ask, key, value)
+
+    def on_ping(self, sender, key, value):
+        pass
+
+
+def test_a_message_without_a_name_stands_for_no_later_vote():
+    def view_message(self, sender, receiver, message):
+        return None if message[0] == "Ping" else OneBox.view_message(self, sender, receiver, message)
+
+    cls = adapt(OneBox, {"program": CountsTwiceAfterPing, "view_message": view_message})
+    assert "which had not reached n3" in read_reason(replay(cls, "n1", events=DEAF))
+
+
 class ForgetsVote(Voter):
     def on_ask(self, sender, key, value):
         if self.me.name == "n2":

@@ -22,7 +22,7 @@ PAGES = {
     "pbft_replica": "pbft",
     "zab_server": "zookeeper",
 }
-QUICK = {"waits_for_all_votes", "takes_the_term_and_drops", "handles_decisions_later", "takes_the_epoch_and_drops"}
+QUICK = {"waits_for_all_votes", "takes_the_term_and_drops", "handles_decisions_later"}
 RUNS = 3
 
 

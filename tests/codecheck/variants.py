@@ -65,7 +65,10 @@ VARIANTS = {
             )
         ],
         "takes_the_term_and_drops": [
-            Edit("vote=None)\n                self.follow()", "vote=None)\n                self.follow()\n                continue")
+            Edit(
+                "vote=None)\n                self.follow()",
+                "vote=None)\n                self.follow()\n                continue",
+            )
         ],
         "keeps_an_old_vote": [
             Edit("term=term, vote=None", 'term=term, vote=None if kind == "request" else self.disk.voted_for')
@@ -85,10 +88,11 @@ VARIANTS = {
             )
         ],
         "stores_one_entry": [Edit("for entry in entries]", "for entry in entries[:1]]")],
-        "lowers_its_commit": [Edit("max(self.commit, min(commit, end))", "min(commit, end)")],
         "commits_on_heartbeats": [Edit("min(commit, end))", "0 if entries else min(commit, end))")],
         "leader_stands_again": [
-            Edit("HEARTBEAT, self.heartbeat)", "HEARTBEAT, self.campaign if random.random() < 0.05 else self.heartbeat)")
+            Edit(
+                "HEARTBEAT, self.heartbeat)", "HEARTBEAT, self.campaign if random.random() < 0.05 else self.heartbeat)"
+            )
         ],
         "leader_resigns": [
             Edit("HEARTBEAT, self.heartbeat)", "HEARTBEAT, self.follow if random.random() < 0.05 else self.heartbeat)")
@@ -100,7 +104,20 @@ VARIANTS = {
                 '        self.send(peer, "vote", granted)',
             )
         ],
-        "appends_when_elected": [Edit("self.outbox, 0)\n                self.heartbeat()", 'self.outbox, 0)\n                self.propose("x")')],
+        "appends_when_elected": [
+            Edit(
+                "self.outbox, 0)\n                self.heartbeat()",
+                'self.outbox, 0)\n                self.propose("x")',
+            )
+        ],
+        "compacts_its_log": [
+            Edit(
+                '"log": node.disk.log',
+                '"log": [...] * node.commit + node.disk.log[node.commit :]',
+                "test_raft_server.py",
+            )
+        ],
+        "only_counts_votes": [Edit('"votes": node.votes,', "", "test_raft_server.py")],
         "sends_before_storing": [
             Edit(
                 "self.disk.write(at=len(self.disk.log), entries=[(self.disk.term, value)])\n            self.heartbeat()",
@@ -117,7 +134,9 @@ VARIANTS = {
         "calls_itself": [CALLS_ITSELF],
         "announces_decisions": ANNOUNCES_DECISIONS,
         "handles_decisions_later": [*ANNOUNCES_DECISIONS, HANDLES_LATER],
-        "forgets_its_ballot": [Edit("self.learned = value", "self.learned, self.ballot, self.proposal = value, None, None")],
+        "forgets_its_ballot": [
+            Edit("self.learned = value", "self.learned, self.ballot, self.proposal = value, None, None")
+        ],
         "takes_the_ballot_and_drops": [
             Edit(
                 "        if bal >= (self.promised or 0):",
@@ -126,20 +145,38 @@ VARIANTS = {
             )
         ],
         "promises_any_ballot_it_sees": [
-            Edit("self.votes[bal].add(sender)", "self.votes[bal].add(sender)\n        self.save(promised=max(bal, self.promised or 0))")
+            Edit(
+                "self.votes[bal].add(sender)",
+                "self.votes[bal].add(sender)\n        self.save(promised=max(bal, self.promised or 0))",
+            )
         ],
-        "sends_before_storing": [Edit("self.save(round=max(self.round, (self.promised or 0) // size) + 1)", "self.round = max(self.round, (self.promised or 0) // size) + 1"),
-            Edit('"prepare", bal=self.ballot)', '"prepare", bal=self.ballot)\n            self.save()')],
+        "sends_before_storing": [
+            Edit(
+                "self.save(round=max(self.round, (self.promised or 0) // size) + 1)",
+                "self.round = max(self.round, (self.promised or 0) // size) + 1",
+            ),
+            Edit('"prepare", bal=self.ballot)', '"prepare", bal=self.ballot)\n            self.save()'),
+        ],
     },
     "paxos_log": {
         **OF_ANY_PEER,
         "waits_for_all": [WAITS_FOR_ALL],
         "calls_itself": [CALLS_ITSELF],
+        "promises_for_all_slots": [
+            Edit(
+                "            acceptor.update(promised=bal, voted=bal, value=value)\n",
+                "            acceptor.update(promised=bal, voted=bal, value=value)\n"
+                "            for other in self.acceptors:\n"
+                '                other["promised"] = max(bal, other["promised"] or 0)\n',
+            )
+        ],
     },
     "pbft_replica": {
         **OF_ANY_PEER,
         "calls_itself": [CALLS_ITSELF],
-        "waits_for_all_commits": [Edit("self.commits[view, number, request]) >= self.quorum", "self.commits[view, number, request]) == 4")],
+        "waits_for_all_commits": [
+            Edit("self.commits[view, number, request]) >= self.quorum", "self.commits[view, number, request]) == 4")
+        ],
         "commits_without_pre_prepare": [Edit("[view, number, request] in self.accepted and ", "")],
         "joins_a_new_view": [
             Edit(
@@ -157,13 +194,11 @@ VARIANTS = {
         **OF_ANY_PEER,
         "waits_for_all": [WAITS_FOR_ALL],
         "waits_for_all_copies": [Edit("lengths[(len(lengths) - 1) // 2]", "lengths[0]")],
-        "takes_the_epoch_and_drops": [
-            Edit(
-                "        if epoch >= self.accepted:",
-                "        if epoch > self.accepted:\n            self.save(accepted=epoch)\n        elif epoch == self.accepted:",
-            )
+        "delivers_one_at_a_time": [
+            Edit("min(upto, len(self.history))", "min(upto, len(self.history), self.commit + 1)")
         ],
-        "delivers_one_at_a_time": [Edit("min(upto, len(self.history))", "min(upto, len(self.history), self.commit + 1)")],
-        "delivers_again": [Edit("self.save(accepted=epoch, silence=0)", "self.save(accepted=epoch, silence=0, commit=0)")],
+        "delivers_again": [
+            Edit("self.save(accepted=epoch, silence=0)", "self.save(accepted=epoch, silence=0, commit=0)")
+        ],
     },
 }

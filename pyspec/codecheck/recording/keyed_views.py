@@ -67,7 +67,7 @@ class KeyedViews:
             self.blanked.add(require_key(key, self._place))
         if view is None or view is ...:
             listed[key] = view
-            return KeyChange(None, {}, {}) if view is None else None
+            return KeyChange(None if view is None else Unlisted.DISCARDED, {}, {})
         if not isinstance(view, Mapping):
             message = f"the view of the key {key!r:.60} is a {type(view).__name__}"
             raise error("E0874", message, self._place, "return {key: {variable: value}}")
