@@ -76,7 +76,7 @@ VARIANTS = {
         "votes_for_its_leader": [
             Edit(
                 "if term == self.disk.term:\n",
-                "if term == self.disk.term:\n            self.disk.write(term=term, vote=peer)\n",
+                "if term == self.disk.term:\n            self.disk.write(term=term, vote=self.disk.voted_for or peer)\n",
             )
         ],
         "removes_a_conflict_at_once": [
