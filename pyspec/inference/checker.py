@@ -18,6 +18,7 @@ from pyspec.base.library import find
 from pyspec.base.source import Span
 from pyspec.inference.bounds import Instances
 from pyspec.inference.exposure import Exposure, list_guards
+from pyspec.inference.followers import add_implied_constants
 from pyspec.inference.gaps import ViewGap
 from pyspec.inference.greedy import TRIES
 from pyspec.inference.models import Models
@@ -82,6 +83,7 @@ class Checker:
     ) -> None:
         self.spec = spec if isinstance(spec, core.Spec) else load_vocabulary(find(spec, folders=False)).spec
         _refuse_unfollowed_recoveries(self.spec)
+        settings = add_implied_constants(self.spec, settings or {})
         self._arguments = (roles, settings, model)
         self.flaws = tuple(flaws)
         self.then = None if then is None else tuple(sorted(then))
@@ -89,9 +91,9 @@ class Checker:
         self._variants: dict[object, Checker | None] = {}
         sorts = {node: self._sort_of(role) for role, nodes in roles.items() for node in nodes}
         named = {sort: [node for node in sorts if sorts[node] == sort] for sort in sorts.values() if sort is not None}
-        for sort in named.keys() & (settings or {}).keys():
-            self._require_same_nodes(sort, (settings or {})[sort], named[sort])
-        self._models = Models(self.spec, Instances(self.spec, {**(settings or {}), **named}, model, self.flaws), sorts)
+        for sort in named.keys() & settings.keys():
+            self._require_same_nodes(sort, settings[sort], named[sort])
+        self._models = Models(self.spec, Instances(self.spec, {**settings, **named}, model, self.flaws), sorts)
         self._models.rules = self._make_rules(rule_out)
         if not self._models.smallest.initial_states:
             raise error("E0832", f"{self.spec.name} has no initial state with these nodes and settings")
@@ -367,7 +369,7 @@ class Checker:
     def _raise_bounds(self, observations: Sequence[Observation], index: int | None, *, given: bool) -> str | None:
         """Return, as "NAME=8", greater values of unlifted bounds that explain a run: of those that are set, or not."""
         constants: Mapping[str, Any] = self._models.smallest.model.instance.constants
-        settings = self._arguments[1] or {}
+        settings = self._arguments[1]
         names = [name for name in sorted(self.instances.unlifted & constants.keys()) if (name in settings) == given]
         greater = {name: BOUND_FACTOR * max(1, constants[name]) for name in names}
         attempts = [{name: value} for name, value in greater.items()]
@@ -428,7 +430,7 @@ class Checker:
         roles, settings, model = self._arguments
         key = (*changes.items(), *flaws)
         if key not in self._variants:
-            settings = {**(settings or {}), **changes}
+            settings = {**settings, **changes}
             ruled_out = self._models.rules.ruled_out
             try:
                 self._variants[key] = Checker(

@@ -1,6 +1,8 @@
-"""The actions that programs usually take along with another in one event, for the library's specifications."""
+"""Defaults for the library's specifications: the actions that usually follow in one event, and implied constants."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping
 
 from pyspec.base.library import name_in_library
 from pyspec.lang import core
@@ -17,8 +19,20 @@ _USUAL = {
     ),
     "zab_nodes": ("deliver", "forget"),
 }  # fmt: skip
+#: Whoever turns on these variants tests a real program, which needs the last one too.
+_IMPLIED = {"raft": (("PIECES", "LATE_TERMS"), "LIBERTIES")}
 
 
 def list_usual_followers(spec: core.Spec) -> tuple[str, ...]:
     """Return the default of `then`. It is empty for a user's own specification, and for a copy of the library's."""
-    return _USUAL.get(name_in_library(spec.files[0]) or "", ()) if spec.files else ()
+    return _USUAL.get(_find_name(spec), ())
+
+
+def add_implied_constants(spec: core.Spec, settings: Mapping[str, object]) -> Mapping[str, object]:
+    """Return the settings with the variant that they imply, unless they set it themselves."""
+    given, implied = _IMPLIED.get(_find_name(spec), ((), None))
+    return {implied: True, **settings} if implied and all(settings.get(name) for name in given) else settings
+
+
+def _find_name(spec: core.Spec) -> str:
+    return name_in_library(spec.files[0]) or "" if spec.files else ""
