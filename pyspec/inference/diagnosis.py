@@ -254,7 +254,7 @@ class Diagnosis:
         return refusals
 
     def _rank_arguments(self, move: Move, messages: Sequence[Rec]) -> tuple[int, int]:
-        """Rank an action by the messages that carry its arguments: first those just received, then all that guards read.
+        """Rank an action by the messages that carry its arguments: first those just received, then all sent.
 
         `learn(round, value)` would make the same change with any round. The program meant one that has votes.
         """

@@ -76,7 +76,8 @@ VARIANTS = {
         "votes_for_its_leader": [
             Edit(
                 "if term == self.disk.term:\n",
-                "if term == self.disk.term:\n            self.disk.write(term=term, vote=self.disk.voted_for or peer)\n",
+                "if term == self.disk.term:\n"
+                "            self.disk.write(term=term, vote=self.disk.voted_for or peer)\n",
             )
         ],
         "removes_a_conflict_at_once": [
@@ -120,7 +121,8 @@ VARIANTS = {
         "only_counts_votes": [Edit('"votes": node.votes,', "", "test_raft_server.py")],
         "sends_before_storing": [
             Edit(
-                "self.disk.write(at=len(self.disk.log), entries=[(self.disk.term, value)])\n            self.heartbeat()",
+                "self.disk.write(at=len(self.disk.log), entries=[(self.disk.term, value)])\n"
+                "            self.heartbeat()",
                 "record = dict(at=len(self.disk.log), entries=[(self.disk.term, value)])\n"
                 "            self.disk.apply(record)\n"
                 "            self.heartbeat()\n"
