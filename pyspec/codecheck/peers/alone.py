@@ -89,6 +89,11 @@ class AloneJudge:
         self._whole = sorted(written - of_nodes)
         self._of_peers = {rule: sorted(rule.access.foreign & of_nodes) for _, rule in self.steps}
         self._pools = {info.var for info in stage.messages.values()}
+        read = {stage.messages[name].var for name in stage.list_awaited(stage.rules[node])}
+        silent = (rule for rule in stage.rules[node] if rule.action.kind == "action" and not rule.writes)
+        self._announcing = [
+            rule for rule in silent if rule.access.sends & read and not rule.access.sends & self._absent
+        ]
         self._arrived: list[Rec] = []
         starts = [initial, *stage.initial]
         first = {self._read_own(state): Candidate(state, self._read_own(state)) for state in reversed(starts)}
@@ -114,9 +119,18 @@ class AloneJudge:
         if moment.candidates:
             # The full search need not find again how a message was sent, unless that has changed the state.
             moment.owed = [owed for owed in moment.owed if not find_among(owed, moment.silent)]
+            self._announce(moment.candidates[0], moment)
             self.moments.append(moment)
             self._remember(moment.candidates)
         return bool(moment.candidates)
+
+    def _announce(self, candidate: Candidate, moment: Moment) -> None:
+        """Takes the steps that only send what the node's own actions read: a later state may not allow them."""
+        self._effort = FULL_EFFORT
+        for rule in self._announcing:
+            results = self._act(candidate, moment, self.node, rule, self._aim_at_self(self.node, rule))
+            if sent := {message for after in results for message in after.sent} - candidate.said:
+                candidate.state, candidate.said = self.stage.post(candidate.state, sent), candidate.said | sent
 
     def _remember(self, candidates: Iterable[Candidate]) -> None:
         for passed in (passed for candidate in candidates for passed in candidate.list_path()):

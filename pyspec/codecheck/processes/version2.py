@@ -39,6 +39,7 @@ class Version2Node(ProcessNode):
 
     def __init__(self, me: Host, child: Child, timeout: float, transcript: Transcript, pool: Pool | None) -> None:
         super().__init__(me, child, timeout, transcript)
+        transcript.with_text_bodies.add(me.name)
         self._pool = pool
         self._nodes = list(me.addresses)
         self._senders = {node: f',"from":{encode(node)},"body":' for node in self._nodes}

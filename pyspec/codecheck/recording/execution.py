@@ -18,9 +18,9 @@ from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.source import Span
 from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter
-from pyspec.codecheck.peers.cast import Cast
 from pyspec.codecheck.recording.arrivals import WireContents
 from pyspec.codecheck.recording.breakpoints import handling_breakpoints
+from pyspec.codecheck.recording.cast import Cast
 from pyspec.codecheck.recording.event_counts import EventCounter
 from pyspec.codecheck.recording.exceptions import (
     describe,

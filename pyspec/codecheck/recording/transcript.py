@@ -22,3 +22,4 @@ class Transcript:
     has_reused: bool = False
     exchanges: list[Exchange] = field(default_factory=list)
     languages: dict[str, str | None] = field(default_factory=dict)  #: of each node that is a process
+    with_text_bodies: set[str] = field(default_factory=set)  #: those whose messages travel as the text of JSON

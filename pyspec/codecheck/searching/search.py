@@ -14,14 +14,13 @@ from typing import NamedTuple
 from pyspec.base.source import NOWHERE, Span
 from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.faults import LEASE_FAULTS
+from pyspec.codecheck.injecting.director import Director
 from pyspec.codecheck.injecting.durability import Suspicions
 from pyspec.codecheck.injecting.handovers import LENGTH, Handovers
 from pyspec.codecheck.injecting.nemesis import Nemesis
 from pyspec.codecheck.injecting.rare_delays import RareDelays
 from pyspec.codecheck.injecting.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.injecting.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
-from pyspec.codecheck.peers.director import Director
-from pyspec.codecheck.peers.habits import plan_played_runs
 from pyspec.codecheck.peers.lies import with_few_liars
 from pyspec.codecheck.recording.execution import IDLE_STEPS, LEAST_CUT, Run
 from pyspec.codecheck.recording.record import Failure
@@ -31,6 +30,7 @@ from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.searching import determinism
 from pyspec.codecheck.searching.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.searching.finished import FinishedRun, execute_apart, execute_unread
+from pyspec.codecheck.searching.habits import plan_played_runs
 from pyspec.codecheck.searching.reach import Reach
 from pyspec.codecheck.searching.shrinking import decided
 from pyspec.codecheck.searching.strength import Sightings, Sought, find_sightings, select_sought

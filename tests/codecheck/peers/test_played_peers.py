@@ -12,10 +12,10 @@ import pyspec
 from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck import campaign
 from pyspec.codecheck.adapter import prepare
-from pyspec.codecheck.peers.director import Director
-from pyspec.codecheck.peers.habits import plan_played_runs
+from pyspec.codecheck.injecting.director import Director
 from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import LIES, read_schedule
+from pyspec.codecheck.searching.habits import plan_played_runs
 from pyspec.codecheck.searching.search import prepared
 from tests.codecheck.conftest import checked, error_of
 from tests.codecheck.peers.programs import rpc_raft, soldiers

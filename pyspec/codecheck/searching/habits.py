@@ -11,8 +11,8 @@ from random import Random
 
 from pyspec.base.diagnostics import error
 from pyspec.codecheck.adapter import Adapter
+from pyspec.codecheck.injecting.director import LONGEST
 from pyspec.codecheck.injecting.nemesis import Nemesis
-from pyspec.codecheck.peers.director import LONGEST
 from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Casting, Schedule, Transport
 from pyspec.inference.keys import OtherKeys

@@ -12,11 +12,10 @@ from typing import Any
 from pyspec.base.diagnostics import SpecError
 from pyspec.codecheck.peers.alone import AloneJudge, Moment, OutOfEffort, find_among
 from pyspec.codecheck.peers.blame import blame
-from pyspec.codecheck.peers.making import MessageMaker
 from pyspec.codecheck.peers.values import list_records, to_value
 from pyspec.codecheck.peers.wire import Puppet
 from pyspec.codecheck.peers.world import Letter, Request, World
-from pyspec.codecheck.processes.version2 import Version2Node
+from pyspec.codecheck.recording.making import MessageMaker
 from pyspec.codecheck.recording.messages import MessageReader, ReadMessage
 from pyspec.codecheck.recording.record import Failure, RunRecord
 from pyspec.codecheck.schedule import Event
@@ -95,7 +94,7 @@ class Cast:
             WireMessage(self.real, one._name, one, dict(zip(one._names, one._values)), ()) for one in made.messages
         )
         route = letter.request and letter.request.route
-        data = json.dumps(made.data) if isinstance(self._sim.program(self.real), Version2Node) else made.data
+        data = json.dumps(made.data) if self.real in self._run.transcript.with_text_bodies else made.data
         self._sim.call(letter.sender, lambda puppet: puppet.send(data, meaning, route, made.ends_stream))
 
     def note_played_step(self, step: Step) -> None:
