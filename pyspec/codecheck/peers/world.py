@@ -18,6 +18,8 @@ from pyspec.inference.patterns import text
 from pyspec.inference.stepper import ENVIRONMENT, Rule
 from pyspec.model.data.values import Rec
 
+MOST_ANSWERS = 32  # results of one handler
+
 
 class Request(NamedTuple):
     """A message of the program as it reached a played node. `route` is where it came from."""
@@ -34,6 +36,7 @@ class Letter:
     sender: str
     request: Request | None = None
     is_lie: bool = False
+    rivals: tuple[Rec, ...] = ()  # the other answers that its sender could have given to that request
 
 
 class World:
@@ -139,11 +142,13 @@ class World:
         if rule is None or actor == self.real:
             return
         request = None
+        rivals: tuple[Rec, ...] = ()
         results: Iterator[Outcome] = iter(())
         if rule.action.kind == "handler":
             if (letter := self.receive(actor, described)) and letter.message._name == rule.action.message:
                 results = self.stage.handle(rule, self.state, letter.message, actor)
                 request = letter.request if letter.sender == self.real else None
+                rivals = tuple(self._list_answers(actor, letter.message)) if request else ()
         elif (arguments := self._find_arguments(rule, actor, described)) is not None:
             results = self.stage.take(rule, self.state, arguments)
             request = next(filter(None, (self._requests.get((actor, value)) for value in arguments)), None)
@@ -152,7 +157,12 @@ class World:
             if rule.action.fault == "crash":
                 self.empty_channels(actor)
             for message in outcome.sent:
-                self.post(Letter(message, actor, request), self.waiting)
+                self.post(Letter(message, actor, request, rivals=rivals), self.waiting)
+
+    def _list_answers(self, actor: str, message: Rec) -> Iterator[Rec]:
+        for rule in (rule for rule in self.stage.rules[actor] if rule.action.message == message._name):
+            for outcome in islice(self.stage.handle(rule, self.state, message, actor), MOST_ANSWERS):
+                yield from outcome.sent
 
     def empty_channels(self, node: str) -> None:
         """Loses what the fifo channels of a node hold, as its crash does."""

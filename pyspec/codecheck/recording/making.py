@@ -58,7 +58,9 @@ class MessageMaker:
         if letter.is_lie and same is not None and not self._tells_whole_lie(letter, same, data):
             return None
         others = (self._complete(one) for one in shown if one is not same)
-        return Made(data, (message, *filter(None, others)), ends_stream)
+        # A bare "ok" does not say which of several answers was meant, so the program may take it for any.
+        rivals = (one for one in letter.rivals if same is not None and matches(one, same.pattern))
+        return Made(data, tuple(dict.fromkeys((message, *filter(None, others), *rivals))), ends_stream)
 
     def _call(self, letter: Letter, message: Rec) -> Any:
         stage = self._world.stage
