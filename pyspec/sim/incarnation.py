@@ -42,6 +42,7 @@ class Run:
         self.network, self.machines, self.observer = network, machines, observer
         self.steps = 0
         self.errors: list[ProgramError] = []
+        self.ends_of_main_tasks: list[BaseException | None] = []
         self.losses: dict[int, list[str]] = {}
         self.copied: set[str] = set()
         self.copied_modules: dict[str, list[str]] = {}
@@ -73,6 +74,7 @@ class Incarnation(Node):
         self._recorded: list[BaseException] = []
         self._saved_folder: str | None = None
         #: failed tasks that the program may still await -> the step and time of the failure
+        self._tasks_of_start: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()
         self._unawaited: weakref.WeakKeyDictionary[asyncio.Task[Any], tuple[int, float]] = weakref.WeakKeyDictionary()
         machine.process = self
         machine.starts += 1
@@ -95,6 +97,7 @@ class Incarnation(Node):
         else:
             if not self.dead:
                 self.program, self.started, self._just_started = program, True, True
+                self._tasks_of_start.update(self.loop.tasks.values())
                 note_locals_of_start(self.threads)
 
     def call(self, function: Callable[[Any], object]) -> None:
@@ -269,6 +272,8 @@ class Incarnation(Node):
         """Let go of the failed tasks. asyncio reports one at once if the program holds no reference to it."""
         for task in self.loop.failed:
             if task._log_traceback:
+                if task in self._tasks_of_start and self.machine.version >= 6:
+                    self._run.ends_of_main_tasks.append(task._exception)
                 self._unawaited[task] = (self.step_index, self.machine.scheduler.now)
         self.loop.failed.clear()
 

@@ -252,6 +252,10 @@ class Simulation:
         """The exceptions of tasks and jobs that a program still holds, and that are not in `errors` yet."""
         return [problem for process in self._processes() for problem in process.list_held_errors()]
 
+    def has_ended_main_task(self, problem: BaseException) -> bool:
+        """Return whether an exception ended a task that began before `start` returned, such as a node's main loop."""
+        return any(problem is ended for ended in self._run.ends_of_main_tasks)
+
     @property
     def long_waits(self) -> list[LongWait]:
         """The threads that wait for a lock whose holder has ended, or waits for a condition."""

@@ -1,5 +1,7 @@
 """A plain `check` needs no view: what it reads gives the time scale, and explains its failure."""
 
+import asyncio
+import os
 from enum import Enum
 
 import pytest
@@ -9,7 +11,7 @@ from pyspec.codecheck import campaign
 from pyspec.codecheck.recording.operands import list_operands
 from pyspec.codecheck.recording.watched import WatchedAttributes
 from pyspec.codecheck.searching.search import prepared
-from tests.codecheck.conftest import checked
+from tests.codecheck.conftest import checked, plain
 
 
 class Holder:
@@ -54,6 +56,36 @@ def test_a_failure_shows_the_operands_and_the_step_that_changed_them():
     assert "    holders = ['n1', 'n2']" in found.reason
     assert found.chart[-1].endswith("holds = True")
     assert not any("missed" in row for row in found.chart)
+
+
+def test_an_assertion_that_the_program_turns_into_an_exit_fails_the_run():
+    def tick(log=(1, 2)):
+        try:
+            assert len(log) < 2
+        except AssertionError:
+            os._exit(1)
+
+    found = checked(plain({"start": lambda self, me: me.every(1, tick) or me}), runs=1).counterexample
+    assert found.kind == "assertion"
+    assert found.reason[-1].endswith("in tick: assert len(log) < 2")
+
+
+class Corrupt(Exception):
+    pass
+
+
+@pytest.mark.parametrize(("is_main", "verdict"), [(True, "failed"), (False, "passed")])
+def test_a_main_task_must_not_end_unnoticed(is_main, verdict):
+    async def work():
+        await asyncio.sleep(1)
+        raise Corrupt
+
+    async def start(self, me):
+        tasks = [asyncio.create_task(work())] if is_main else []
+        asyncio.get_running_loop().call_later(1, lambda: tasks.append(asyncio.create_task(work())))
+        return tasks
+
+    assert checked(plain({"start": start}), runs=1).verdict == verdict
 
 
 class Mode(Enum):

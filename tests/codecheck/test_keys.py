@@ -220,9 +220,9 @@ def hide_learned(box):
         (ManyBoxes, {}, False),
     ],
 )
-def test_a_pass_skips_the_steps_after_the_last_view(base, members, is_skipped):
-    skipped = {claim.claim for claim in checked(adapt(base, members), 2).scope.skipped}
-    assert ("the last steps of n1" in skipped) == is_skipped
+def test_a_view_that_stays_none_without_a_fault_is_no_pass(base, members, is_skipped):
+    unexcused = {claim.claim for claim in checked(adapt(base, members), 3).scope.unexcused}
+    assert any(claim.startswith("the last steps of") for claim in unexcused) == is_skipped
 
 
 def show_box_2_as(show, **members):

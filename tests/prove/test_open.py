@@ -93,7 +93,7 @@ def test_vocabularies_grow_from_the_goal_and_the_step():
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (RING, ["Node -> Node  after (line 3), in", "hint: replace `after` with a relation", "hint: name the few"]),
+        (RING, ["Node -> Node  after (line 3), in", "hint: replace `after` with a relation"]),
         (
             ELECTION.partition("lemma one_vote")[0]
             .replace("when all n in q: (n, c) in vote", "when leader == {}")

@@ -62,7 +62,8 @@ class ExceptionJudge:
 
     def must_be_read(self, problem: BaseException) -> bool:
         """Returns whether the exception of a task fails the run if the program never awaits it."""
-        return (is_standard(problem) or self._is_mistake(problem)) and not is_expected(problem, self._adapter.ignore)
+        is_grave = is_standard(problem) or self._is_mistake(problem) or self._sim.has_ended_main_task(problem)
+        return is_grave and not is_expected(problem, self._adapter.ignore)
 
     def _is_mistake(self, problem: BaseException) -> bool:
         """Returns whether an exception shows a bug only because the program uses services."""

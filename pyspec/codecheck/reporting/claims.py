@@ -154,8 +154,9 @@ def _judge_specification(adapter: Adapter, totals: Totals, is_replay: bool, weak
             yield SkippedClaim(claim, "such runs are judged by exceptions, deadlocks and assertions", excused=True)
         unseen = [node for node in adapter.nodes if node not in totals.reach.viewed]
         yield from (SkippedClaim(f"the steps of {node}", "`view` showed nothing", excused=True) for node in unseen)
-        for node in sorted(totals.reach.left_unviewed & totals.reach.viewed):
-            yield SkippedClaim(f"the last steps of {node}", "a view stayed None until a run ended", excused=True)
+        for node in sorted((totals.reach.left_unviewed | totals.reach.blinded) & totals.reach.viewed):
+            is_held_up = node not in totals.reach.blinded
+            yield SkippedClaim(f"the last steps of {node}", "a view stayed None until a run ended", excused=is_held_up)
     yield from (SkippedClaim(name, reason, excused=True) for name, reason in unchecked.items())
     yield from skip_durations(checker)
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from pyspec.base.user_modules import is_user_code
 from pyspec.codecheck.recording.exceptions import refuses_connection
-from pyspec.codecheck.recording.execution import Run
+from pyspec.codecheck.recording.execution import LONG_WAIT, Run
 from pyspec.codecheck.recording.open_calls import CallWaits
 from pyspec.codecheck.recording.requests import ActionCauses
 from pyspec.codecheck.recording.work import WorkDone
@@ -33,6 +33,7 @@ class Reach:
     judged: Counter[str] = field(default_factory=Counter)  # as in `Run`
     viewed: set[str] = field(default_factory=set)  # the nodes that showed a view
     left_unviewed: set[str] = field(default_factory=set)  # those that went on for long after their last one
+    blinded: set[str] = field(default_factory=set)  # those that showed none for long, without a fault
     out_of_reach: dict[str, str] = field(default_factory=dict)  # file -> why
     default_commits: set[str] = field(default_factory=set)  # SQLite's databases with its default settings
     has_threads: bool = False
@@ -87,7 +88,8 @@ class Reach:
         }
         writers = run.shared.writers if run.shared else {}
         fixtures = run.adapter.isolation.fixtures
-        left_unviewed = _find_left_unviewed(run)
+        hidden_since = _find_hidden(run)
+        left_unviewed = _find_left_unviewed(run, hidden_since)
         unviewed_keys = {key for _, key in left_unviewed if key is not None}
         return cls(
             messages=Counter(message.name for message in messages),
@@ -121,6 +123,7 @@ class Reach:
             gaps=set(run.adapter.checker.gaps) if run.adapter.checker else set(),
             viewed=viewed,
             left_unviewed={node for node, _ in left_unviewed},
+            blinded=_find_blinded(run, hidden_since),
             keys=ShownKeys.of(run, run.keyed.blanked, unviewed_keys) if run.keyed else ShownKeys(),
             most_keys=len({key for changed in run.key_views.values() for key in changed} - {...}),
             out_of_reach=sim.out_of_reach,
@@ -141,6 +144,7 @@ class Reach:
         self.judged += other.judged
         self.viewed |= other.viewed
         self.left_unviewed |= other.left_unviewed
+        self.blinded |= other.blinded
         self.out_of_reach |= other.out_of_reach
         self.default_commits |= other.default_commits
         self.real_sqlite_uses |= other.real_sqlite_uses
@@ -207,15 +211,38 @@ def _measure_work(run: Run) -> WorkDone:
     )
 
 
-def _find_left_unviewed(run: Run) -> set[tuple[str, Hashable]]:
-    """Returns the nodes and keys whose view was None for the node's last `LONG_UNVIEWED` steps."""
-    steps: Counter[str] = Counter()
-    hidden_since: dict[tuple[str, Hashable], int] = {}  # by node and key; None, which is no key, is the whole view
+def _find_hidden(run: Run) -> dict[tuple[str, Hashable], int]:
+    """Returns for each node and key whose last view was None the step since which that lasts. None is no key."""
+    hidden_since: dict[tuple[str, Hashable], int] = {}
     for index, seen in enumerate(run.compared):
         for key, view in ((None, seen.view), *run.key_views.get(index, {}).items()):
             if view is None:
-                hidden_since.setdefault((seen.node, key), steps[seen.node])
+                hidden_since.setdefault((seen.node, key), index)
             else:
                 hidden_since.pop((seen.node, key), None)
-        steps[seen.node] += 1
-    return {(node, key) for (node, key), since in hidden_since.items() if steps[node] - since >= LONG_UNVIEWED}
+    return hidden_since
+
+
+def _find_left_unviewed(run: Run, hidden_since: dict[tuple[str, Hashable], int]) -> set[tuple[str, Hashable]]:
+    """Returns the nodes and keys whose view was None for the node's last `LONG_UNVIEWED` steps."""
+    return {
+        (node, key)
+        for (node, key), since in hidden_since.items()
+        if sum(seen.node == node for seen in run.compared[since:]) >= LONG_UNVIEWED
+    }
+
+
+def _find_blinded(run: Run, hidden_since: dict[tuple[str, Hashable], int]) -> set[str]:
+    """Returns the nodes whose view was None for the last `LONG_WAIT` time scales, in which nothing held them up."""
+    lasting: set[object] = set()
+    calm_since = 0.0
+    for _, event in run.applied:
+        if ending := event.ending():
+            lasting.add(ending)
+        elif (event.action, event.arguments) in lasting:
+            lasting.remove((event.action, event.arguments))
+            calm_since = event.time
+    if lasting or run.compared_steps is not None or run.schedule.casting is not None:
+        return set()
+    latest = run.sim.now - LONG_WAIT * run.schedule.timescale
+    return {node for (node, _), since in hidden_since.items() if max(run.steps[since].time, calm_since) < latest}

@@ -133,6 +133,9 @@ def _add_handler(real: Callable[..., None], process: Process, logger: logging.Lo
 
 
 def _exit(process: Process, status: int) -> NoReturn:
+    if status and process.machine.version >= 6:
+        # `except Exception: os._exit(1)` is how a program with threads lets an exception end it.
+        process.record_error(sys.exception() or SystemExit(status))
     process.die()
     raise Halt
 
