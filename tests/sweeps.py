@@ -47,6 +47,8 @@ SWEEPS = {
     "renaming": Sweep(range(6), 60),  # 0.33
     "forgetting": Sweep(range(16), 200),  # 0.5
     "forgetting_native": Sweep(range(2), 20),  # 2
+    "covering": Sweep(range(40), 1000),  # 0.1
+    "covering_native": Sweep(range(6), 60),  # 1.5
     "partial_order": Sweep(range(6), 80),  # 1.5
     "partial_order_failures": Sweep(range(18), 150),  # 0.44
     "native": Sweep(range(60), 200),  # 0.34

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Protocol, Self
 
 if TYPE_CHECKING:
     from pyspec.model.data.errors import ErrorSite
     from pyspec.model.data.state import State
+    from pyspec.model.data.values import Value
     from pyspec.model.interpreter.machine import Machine
 
 #: Called periodically with the distinct states, generated states, depth, and states left to expand.
@@ -55,6 +56,16 @@ class TrapGraph(Protocol):
         """
 
 
+class Rival(Protocol):
+    """Another search of the same claims, which takes turns with a long native one (`plan/covering.py`)."""
+
+    def is_due(self, totals: Sequence[int], expanded: int) -> bool:
+        """Whether the search should pause. It has `totals` states up to each last level, and has expanded so many."""
+
+    def take_turn(self, depth: int) -> None:
+        """Called while the search is paused at this depth. An exception ends it."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class SearchOptions:
     """Options for a search. The Python engine is single-threaded, visits every state and writes no checkpoints."""
@@ -77,7 +88,8 @@ class SearchOptions:
     max_work: int | None = None  # of a guided search: see WORK_PER_SECOND
     #: The evaluation errors that only end a walk of a guided search: whole kinds, and single sites.
     tolerated: tuple[str | ErrorSite, ...] = ()
-    #: A long native search gives a part of its time to a guided one. That changes no result of a search that finishes.
+    #: A long native search gives a part of its time to a guided one, and to one that skips covered states. That changes
+    #: no verdict, but may change the counts and the counterexample.
     hunt: bool = field(default=False, compare=False)
     recheck: bool = False  # audit native code, and search again with no shortcut
     partial_order: bool = False  # partial-order reduction
@@ -89,6 +101,11 @@ class SearchOptions:
     #: Called while a long search for liveness first pauses, with the most states that it should search meanwhile.
     #: An exception ends the paused search.
     interlude: Callable[[int], None] | None = field(default=None, compare=False)
+    rival: Rival | None = field(default=None, compare=False)
+    #: Called with news that should not wait for the end of a search.
+    tell: Callable[[str], object] | None = field(default=None, compare=False)
+    #: Called with the states of a native search that has seen all, in the order in which it found them.
+    examine_states: Callable[[Iterable[Mapping[str, Value]]], None] | None = field(default=None, compare=False)
     #: Called with the graph of the states that the search has found, if that can be built.
     examine_traps: Callable[[TrapGraph], None] | None = field(default=None, compare=False)
 

@@ -18,7 +18,8 @@ Last, `standstill.py` looks for a stuck design, `pyspec.check.vacuity` doubts th
 `idle_servers.py` explains a deadlock that is only the end of the work, and
 `pyspec.check.reorder` puts the steps of counterexamples in a readable order.
 
-If the model has `forget` rules, `forgetting.py` makes each search of the instance itself.
+If the model has `forget` rules, `forgetting.py` makes each search of the instance itself. If the main search
+lasts, `covering.py` lets one that skips covered states compete with it.
 
 Each of their searches is repeated until it has enough room (`rounds.py`), and each round is completed by `engines.py`,
 `receipts.py` and `liveness.py`. All of them write to a ledger (`ledger.py`), which alone merges results.
@@ -65,6 +66,7 @@ def decide(
     """
     # The engines import this package too, and need none of the stages.
     from pyspec.check.plan.beyond import list_expected, search_beyond
+    from pyspec.check.plan.covering import CoveringSearch, may_cover
     from pyspec.check.plan.ledger import SearchLedger
     from pyspec.check.plan.safety_first import search_safety_first
     from pyspec.check.realtime.gaps import is_timed
@@ -85,6 +87,8 @@ def decide(
         from pyspec.check.plan.forgetting import ForgettingSearch
 
         ledger.search_own = forgetting = ForgettingSearch(instance, options, engines.search)
+    if engines.is_native and may_cover(instance, options):
+        ledger.search_own = CoveringSearch(ledger.search_own, engines.search, forgetting and forgetting.objections)
     watch = None
     if instance.spec.refines and "the claims of refined protocols" not in omit:
         from pyspec.check.plan.watching import ClaimWatch

@@ -101,7 +101,7 @@ STATED: Mapping[str, MergeRule] = {
 _COUNTS = ("distinct", "generated", "depth", "actions", "symmetry", "partial", "sample")
 _OF_MAIN = (
     *("protocol", "model", "flaws", "widened", "assess"),
-    *("engine", "threads", "cached", "guided", "bitstate", "viewed", "rechecked"),
+    *("engine", "threads", "cached", "guided", "bitstate", "viewed", "rechecked", "reduction"),
     *_COUNTS,
 )
 #: Every field of a result but `verdict`, which is derived.

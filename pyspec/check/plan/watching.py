@@ -101,7 +101,8 @@ class ClaimWatch:
         watched = _make_watched(ledger.instance) if passed else None
         if watched and not self._has_watched and not self._obstacle:
             self._search_again(ledger, watched, tuple(passed))
-        if watched and not self._obstacle and ledger.result.distinct <= FEW_STATES:
+        is_small = ledger.result.distinct <= FEW_STATES and ledger.result.reduction is None
+        if watched and not self._obstacle and is_small:
             watched = self._search_unwatched(ledger, watched, tuple(passed))
         if ledger.options.guided and not self._has_watched:
             ledger.state(omitted=tuple(list_unwatched(ledger.instance, ledger.result)))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Container, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -28,7 +28,7 @@ from pyspec.lang.core.walk import variables_read
 from pyspec.lang.queries.phrases import load_vocabulary, phrase
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import SAFETY, CheckResult
-from pyspec.model.traces.sample import LEVELS
+from pyspec.model.traces.sample import LEVELS, StateSample
 
 #: The trials take at most this share of the time of the search, so a first look gets none.
 SHARE_OF_SEARCH = 0.5
@@ -50,9 +50,51 @@ class ProposedRules(NamedTuple):
     gain: str
 
 
-class _GuessedRule(NamedTuple):
+class GuessedRule(NamedTuple):
+    """A rule as a line of a model, and as its setting."""
+
     line: str
     setting: core.Setting
+
+
+def guess_rules(
+    instance: Instance, path: str, sample: StateSample, seconds: float, without: Collection[str] = ()
+) -> Iterator[tuple[str, list[GuessedRule]]]:
+    """The guesses for each variable, read from their texts, so that what is printed is what was tried."""
+    limited = variables_read(instance.limits, {function.name: function for function in instance.spec.functions})
+    messages = [
+        info for info in instance.spec.messages if info.network == "set" and info.var not in {*limited, *without}
+    ]
+    if not messages:
+        return
+    guesser = RuleGuesser(instance, sample, seconds)
+    vocabulary = load_vocabulary(path)
+    records = {info.var: info.type for info in vocabulary.spec.messages}
+    for info in (info for info in messages if info.var in records):
+        record = records[info.var]
+        rules = []
+        for text in guesser.guess(info):
+            with suppress(SpecError):  # not every generated expression can be written
+                cond = phrase(text, NOWHERE, vocabulary, {guesser.name: record}, want=BOOL)
+                rule = core.Quant(BOOL, "exists", guesser.name, core.SetLit(ty.Set(record), ()), cond)
+                line = f"forget {guesser.name} in network.{record.name}: {text}"
+                rules.append(GuessedRule(line, core.Setting("forget", value=rule)))
+        if rules:
+            yield info.var, rules
+
+
+def add_rules(instance: Instance, rules: Sequence[GuessedRule]) -> Instance:
+    """The instance with these rules after its own. It must have its recipe. Raises SpecError."""
+    recipe = instance.recipe
+    assert recipe is not None
+    settings = (*recipe.model.settings, *(rule.setting for rule in rules))
+    return replace(recipe, model=replace(recipe.model, settings=settings)).make()
+
+
+def keep_unrefuted(guesses: dict[str, list[GuessedRule]], dropped: Container[int]) -> dict[str, list[GuessedRule]]:
+    """The guesses without the first of each variable whose position is among the dropped ones."""
+    left = (rules[1:] if at in dropped else rules for at, rules in enumerate(guesses.values()))
+    return {pool: rules for pool, rules in zip(guesses, left, strict=True) if rules}
 
 
 def allot_to_rules(searched: float, max_seconds: float | None) -> float:
@@ -113,40 +155,21 @@ class _RuleTrials:
         )
 
     def propose(self, path: str) -> ProposedRules | None:
-        guesses = dict(self._guess(path))
+        if self._result.sample is None:
+            return None
+        guesses = dict(guess_rules(self._instance, path, self._result.sample, self._seconds_to_guess))
         observed = variables_read(tuple(c for c in self._claims if c.kind not in core.LIVENESS), self._functions)
         unobserved = {pool: rules for pool, rules in guesses.items() if pool not in observed}
         return self._try(unobserved) or (self._try(guesses) if len(guesses) > len(unobserved) else None)
 
-    def _guess(self, path: str) -> Iterator[tuple[str, list[_GuessedRule]]]:
-        """The guesses for each variable, read from their texts, so that what is printed is what was tried."""
-        limited = variables_read(self._instance.limits, self._functions)
-        messages = [info for info in self._instance.spec.messages if info.network == "set" and info.var not in limited]
-        if not messages or self._result.sample is None:
-            return
-        guesser = RuleGuesser(self._instance, self._result.sample, self._seconds_to_guess)
-        vocabulary = load_vocabulary(path)
-        records = {info.var: info.type for info in vocabulary.spec.messages}
-        for info in (info for info in messages if info.var in records):
-            record = records[info.var]
-            rules = []
-            for text in guesser.guess(info):
-                with suppress(SpecError):  # not every generated expression can be written
-                    cond = phrase(text, NOWHERE, vocabulary, {guesser.name: record}, want=BOOL)
-                    rule = core.Quant(BOOL, "exists", guesser.name, core.SetLit(ty.Set(record), ()), cond)
-                    line = f"forget {guesser.name} in network.{record.name}: {text}"
-                    rules.append(_GuessedRule(line, core.Setting("forget", value=rule)))
-            if rules:
-                yield info.var, rules
-
-    def _try(self, guesses: dict[str, list[_GuessedRule]]) -> ProposedRules | None:
+    def _try(self, guesses: dict[str, list[GuessedRule]]) -> ProposedRules | None:
         """Searches with the first guess for each variable, and goes on to the next where one fails."""
         while guesses:
             claims = [claim for claim in self._claims if not self._needs_messages(claim, guesses)]
             if not any(claim.kind in SAFETY for claim in claims):
                 return None
             tried = [rules[0] for rules in guesses.values()]
-            ruled = self._add_rules(tried)
+            ruled = add_rules(self._instance, tried)
             options = replace(self._options, only=tuple(claim.name for claim in claims))
             search = ForgettingSearch(ruled, options, self._search, explains=False)
             reduced = search(ruled, options.deduct(time.monotonic() - self._began)).result
@@ -154,10 +177,7 @@ class _RuleTrials:
                 skipped = (c.name for c in self._claims if c not in claims or c.name in search.objections.apart)
                 gain = self._describe_gain(reduced, options)
                 return ProposedRules(tuple(rule.line for rule in tried), tuple(skipped), gain) if gain else None
-            left = (
-                rules[1:] if at in search.objections.dropped else rules for at, rules in enumerate(guesses.values())
-            )
-            guesses = {pool: rules for pool, rules in zip(guesses, left, strict=True) if rules}
+            guesses = keep_unrefuted(guesses, search.objections.dropped)
         return None
 
     def _search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
@@ -167,12 +187,6 @@ class _RuleTrials:
 
     def _needs_messages(self, claim: core.Property, pools: Collection[str]) -> bool:
         return claim.kind in core.LIVENESS or not variables_read(claim, self._functions).isdisjoint(pools)
-
-    def _add_rules(self, rules: Sequence[_GuessedRule]) -> Instance:
-        recipe = self._instance.recipe
-        assert recipe is not None
-        settings = (*recipe.model.settings, *(rule.setting for rule in rules))
-        return replace(recipe, model=replace(recipe.model, settings=settings)).make()
 
     def _describe_gain(self, reduced: CheckResult, options: SearchOptions) -> str:
         """Empty if there is too little."""

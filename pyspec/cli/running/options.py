@@ -178,7 +178,7 @@ def search_options() -> Decorate:
 
 def hunt_option() -> Decorate:
     """The option `--no-hunt`, whose argument is `hunt`."""
-    text = "Give no time to the guided search, so that a counterexample is a shortest one."
+    text = "Give no time to a guided or reduced search: count all states, and find a shortest counterexample."
     return click.option("--no-hunt", "hunt", is_flag=True, callback=lambda _, __, is_given: not is_given, help=text)
 
 

@@ -21,9 +21,10 @@ class Failures:
 
     def may_fail(self, root: object) -> bool:
         """Whether a node or one of its descendants may raise an evaluation error."""
-        return any(self._fails_itself(node) for node in descendants(root) if isinstance(node, core.Expr | core.Stmt))
+        return any(self.fails_itself(node) for node in descendants(root) if isinstance(node, core.Expr | core.Stmt))
 
-    def _fails_itself(self, node: core.Expr | core.Stmt) -> bool:
+    def fails_itself(self, node: core.Expr | core.Stmt) -> bool:
+        """Whether a node may fail although its parts have values."""
         if isinstance(node, core.Assign):
             return not _holds_any_value(self._types[node.var], node.path)
         if not isinstance(node, core.Call):

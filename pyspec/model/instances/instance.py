@@ -74,6 +74,8 @@ class Instance:
     watched: tuple[WatchedClaims, ...] = field(default=(), compare=False, repr=False, kw_only=True)
     #: The rules of the model's `forget` lines. No engine reads them: `pyspec.check.forgetting` makes another instance.
     forgets: tuple[core.Quant, ...] = field(default=(), compare=False, repr=False, kw_only=True)
+    #: The sets of which a search needs only the fullest values: see `pyspec.check.covering`. An engine may ignore it.
+    covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     #: `dataclasses.replace` does not copy this, so an instance that was changed is never made again without its change.
     recipe: InstanceRecipe | None = field(default=None, init=False, compare=False, repr=False)
 

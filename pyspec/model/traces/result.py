@@ -37,7 +37,7 @@ class PropertyResult:
     trace: Trace | None = None
     span: Span = field(default=NOWHERE, compare=False)
     stranded: int = 0  # of liveness that holds: the states that lie on no fair behaviour within the limit
-    reduced_states: int = 0  # those of a search with symmetry, if that decided it and the result's own search did not
+    reduced_states: int = 0  # those of a reduced search, if that decided it and the result's own search did not
     within: str = field(default="", compare=False, kw_only=True)  # `name_bounds` of the search that saw every state
     #: Of a temporal formula that holds: no fair behaviour that satisfies the assumptions gives it anything to do.
     is_untriggered: bool = field(default=False, compare=False, repr=False, kw_only=True)
@@ -60,6 +60,15 @@ class ActionCount:
     name: str
     fired: int
     span: Span = field(default=NOWHERE, compare=False)
+
+
+@dataclass(frozen=True)
+class StateReduction:
+    """How a search left states out by itself: see `pyspec.check.covering`."""
+
+    covered: tuple[str, ...]  # the sets of which it kept only the fullest values
+    guessed: tuple[str, ...]  # the `forget` lines that it added
+    obstacles: tuple[str, ...]  # for each other set, a sentence with the line that keeps it from being covered
 
 
 @dataclass(frozen=True)
@@ -124,8 +133,10 @@ class CheckResult:
     #: Whether the verdicts stand with any number of forged messages ahead of a real one.
     covers_forgeries: bool = field(default=False, kw_only=True)
     work: int = field(default=0, kw_only=True)  # of guided searches: see `SearchOptions.max_work`
-    #: A guided search in the pauses of this one found a counterexample, which may not be the shortest.
+    #: A search in the pauses of the full one found a counterexample, which may not be the shortest.
     hunted: bool = field(default=False, kw_only=True)
+    #: If it is not None, the counts are those of a reduced search, and may depend on the threads.
+    reduction: StateReduction | None = field(default=None, kw_only=True)
     #: The actions that never fire; None unless some search saw every state.
     idle_actions: tuple[str, ...] | None = field(default=None, kw_only=True)
     error_site: ErrorSite | None = field(default=None, kw_only=True)  # where a guided search met `error`
@@ -180,7 +191,8 @@ class CheckResult:
             if p.verdict == "violated" and p.trace is not None:
                 lines += ["", f"Counterexample to {p.name}", str(p.trace)]
         if self.hunted:
-            lines += ["", "A guided search found this, so it may not be the shortest; hunt=False turns that off."]
+            kind = "reduced" if self.reduction else "guided"
+            lines += ["", f"A {kind} search found this, so it may not be the shortest; hunt=False turns that off."]
         if self.error is not None:
             lines += ["", f"{self.error.code} {self.error.message}", str(self.error_trace or "")]
         for warning in self.warnings:

@@ -58,6 +58,7 @@ class Generated:
     drained: int = 0  # with partial-order reduction: the queues and pools whose overflow it can hide
     is_unpermuted: bool = False  # the log has states as they were found, not representatives
     orbit_pieces: tuple[tuple[int, int], ...] = ()  # `OrbitPlan.pieces`, if they make the fingerprints
+    is_covering: bool = False  # each state of the log is filled before it is expanded: see runtime/cover.h
     has_unmixed_view: bool = False  # it continues a search of 0.5.0 or earlier: see view_key() in runtime/successor.h
 
     def seen_by(self, variant: Instance) -> Generated:

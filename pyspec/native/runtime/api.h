@@ -10,6 +10,9 @@ API void search_free(Search *g) {
         free(g->cx[i].handed);
         free(g->cx[i].looked_up);
     }
+#ifdef COVERED
+    antichains_close(g);
+#endif
     search_close(g);
 }
 
@@ -22,6 +25,9 @@ API Search *search_new(const Options *o) {
         g->wanted[i] = o->wanted[i];
         if (i != P_ERROR && o->wanted[i]) g->undecided++;
     }
+#ifdef COVERED
+    if (!antichains_open(g)) { search_free(g); return NULL; }
+#endif
 #ifdef BITSTATE
     g->table.log2 = g->table.max_log2;
     g->table.limit = ~(U)0;

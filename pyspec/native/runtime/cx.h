@@ -87,6 +87,9 @@ typedef struct Search {
     Finding found[PROPERTIES];
     uint8_t wanted[PROPERTIES];
     uint8_t met[N_PROBES + 1]; /* the probes that were true (codegen/probes.py); checkpoints have one more, unused */
+#ifdef COVERED
+    struct Antichains *antichains;
+#endif
 #endif
 } Search;
 

@@ -8,7 +8,7 @@
 #define PYSPEC_SEARCH_H
 #include "cx.h"
 
-/* The kinds of search differ in choose_transitions, close_level, is_new and shared_position. */
+/* The kinds of search differ in choose_transitions, close_level, is_new, process and shared_position. */
 #ifdef N_TRANSITIONS
 #include "stubborn.h"
 #else
@@ -22,7 +22,9 @@ static U shared_position(const Search *g, U at);
 #else
 #define SKIPS_LOOKUPS REUSE
 #define shared_position(g, at) (at)
-#ifdef BITSTATE
+#ifdef COVERED
+static int is_new(Cx *cx, const Entry *e);
+#elif defined(BITSTATE)
 #define is_new(cx, e) table_mark(&(cx)->g->table, (e)->fp)
 #else
 #define is_new(cx, e) table_insert(&(cx)->g->table, (e)->fp, (cx)->g->o.threads > 1)
@@ -231,6 +233,9 @@ FN void check_current(Cx *cx) {
     if (N_PROBES) probe_state(cx, &cx->cur, NULL);
 }
 
+#ifdef COVERED
+#include "cover.h"
+#else
 static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     point_at(cx, w, n, pos);
     model_unpack(cx->cw, &cx->cur);
@@ -248,6 +253,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     choose_transitions(cx);
     expand_state(cx);
 }
+#endif
 
 /* ------------------------------------------------------------------------------------------------ one level */
 

@@ -36,7 +36,10 @@ from pyspec.native.search import zig
 
 RUNTIME = Path(__file__).parents[1] / "runtime"
 #: No search that can be saved includes these files, so a change in them restarts none.
-NOT_IN_SEARCHES = ("steps.h", "classes.h", "guided.h", "guide.h", "guide.c", "facts.h", "work.h")
+NOT_IN_SEARCHES = (
+    *("steps.h", "classes.h", "guided.h", "guide.h", "guide.c", "facts.h", "work.h"),
+    *("cover.h", "antichains.h", "elements.h"),
+)
 #: The parts of the generator that decide the bits of a state and the fingerprint of an orbit.
 ENCODING = ("data/domains.py", "data/values.py", "codegen/layout.py", "codegen/orbits.py", "codegen/symmetry.py")
 #: Raise this after correcting generated code that gave wrong steps or verdicts. All saved searches then start again.
@@ -44,7 +47,7 @@ CORRECTIONS = 0
 #: Today's `runtime_digest`, and that of 0.3.0, whose saved searches resume. After a change, enter the new digest
 #: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "e182969f6c89e6ee38bcd104338feda9950566405f603089696ce6c37010d3b0": (
+    "72a724c8d262912e933340c23de7255c69fbd82379e76c77ec71ee4f1fc6ad75": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

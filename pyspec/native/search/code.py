@@ -7,6 +7,8 @@ switch from one to the other (`search_go_on` in runtime/common/api.c).
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 
 from pyspec.base.deadline import OutOfTime, seconds_left
@@ -40,6 +42,15 @@ class Code:
     def end(self) -> None:
         """Stops timing a search."""
         self.spent += self.used()
+
+    @contextmanager
+    def resting(self) -> Iterator[None]:
+        """Leaves the time of other work out of that of the search."""
+        began = time.process_time()
+        try:
+            yield
+        finally:
+            self.since += time.process_time() - began
 
     def used(self) -> float:
         """The CPU seconds of the search that is being timed."""

@@ -80,6 +80,10 @@ def _generate(instance: Instance, symmetry: bool, kind: SearchOptions, is_tuned:
         from pyspec.native.codegen.stubborn import ReducedModel
 
         return ReducedModel(instance, symmetry).write()
+    if is_tuned and instance.covered:
+        from pyspec.native.codegen.covering import CoveringModel
+
+        return CoveringModel(instance, symmetry).write()
     if not is_tuned or instance.view is not None or os.environ.get("PYSPEC_NO_REUSE"):
         return generate(instance, symmetry)
     return IncrementalModel(instance, symmetry).write()

@@ -264,5 +264,17 @@ class Search:
         states = []
         while at != NO_PARENT:
             words, at = self.record(at)
-            states.append(words)
+            states += [*self._list_filling(words)[::-1], words]
         return states[::-1]
+
+    def _list_filling(self, words: list[int]) -> list[list[int]]:
+        """The states through which a search that skips covered states fills one of its log."""
+        if not self.made.is_covering:
+            return []
+        self.lib.cover_filling.restype = I64
+        given = (self.handle, (U64 * self.most)(*words), len(words))
+        count = self.lib.cover_filling(*given, None, U64(0))
+        states = (U64 * (max(count, 0) * self.most))()
+        if count < 0 or self.lib.cover_filling(*given, states, U64(count)) < 0:
+            raise MemoryError("no memory for successors")
+        return [list(state) for state in itertools.batched(states, self.most, strict=True)]

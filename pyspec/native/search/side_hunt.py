@@ -113,14 +113,14 @@ class SideHunt:
             return self._earned - (time.process_time() - began) - (os.times().children_user - of_compilers)
 
         try:
-            self._swarm = self._swarm or self._prepare(search)
-            self._swarm.run(self._began, lambda: count_left() > 0)
+            with code.resting():
+                self._swarm = self._swarm or self._prepare(search)
+                self._swarm.run(self._began, lambda: count_left() > 0)
         except NativeUnavailable, OSError, MemoryError, OutOfTime:  # the search itself may still succeed
             self._is_on = False
             return
         finally:
             self._earned = count_left()
-            code.since += time.process_time() - began
         self._is_on = self._swarm.ending is None
         if self._swarm.ending == "interrupt":
             raise KeyboardInterrupt

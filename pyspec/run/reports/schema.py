@@ -175,6 +175,13 @@ class GrowthReport(TypedDict):
     suggestions: list[SuggestionReport]
 
 
+class ReductionReport(TypedDict):
+    """How a search left states out by itself."""
+
+    covered: list[str]  # the sets of which it kept only the fullest values
+    guessed: list[str]  # the `forget` lines that it added
+
+
 class EngineReport(TypedDict):
     """What an engine found in one model. `CheckResult` explains the fields."""
 
@@ -209,6 +216,7 @@ class EngineReport(TypedDict):
     flaws: list[str]  # those that were switched on
     expectations: list[ExpectationReport]
     widened: NotRequired[dict[str, int]]  # the default capacities that were raised, if any
+    reduction: NotRequired[ReductionReport]  # then the counts are not those of all states
 
 
 class SavedRunsReport(TypedDict):
@@ -308,7 +316,7 @@ class ContextFields(TypedDict):
     not_tried: NotRequired[UntriedFields]
     further: NotRequired[list[ModelRow]]
     larger: NotRequired[LargerReport]
-    hunted: NotRequired[bool]  # a guided search beside this one found a counterexample
+    hunted: NotRequired[bool]  # a search beside the full one found a counterexample
     growth: NotRequired[GrowthReport]  # if it did not finish
     # Only of random walks:
     seed: NotRequired[int]

@@ -256,7 +256,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         which = _name_checked(report)
         seen = plural(report["distinct"], "state")
         return Line(f"holds: {which}, decided in the first {seen}; the search ended there{cached}", "bold green")
-    if any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
+    if "reduction" in report or any(note.startswith("partial-order reduction") for note in report.get("notes", ())):
         scope += " after its reduction"
     if any(item.claim.startswith(ASSERTION) for item in VerdictScope.from_json(report).checked):
         return Line(f"holds: every assertion, in {what} of the model{scope}{cached}", "bold green")

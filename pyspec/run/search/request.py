@@ -22,10 +22,10 @@ NEUTRAL = frozenset(
         *("threads", "ranks", "draft"),  # searches go level by level, so counts do not depend on who does the work
         # A saved search has a key of its own, and bypasses the cache.
         *("checkpoint", "resume", "may_restart", "checkpoint_seconds"),
-        "hunt",  # a result to which it has added is not cached
+        *("hunt", "rival"),  # no counterexample of theirs is cached, and only with `hunt` do reduced counts answer
         "interlude",  # it can only end a search at a violation
-        "examine_traps",  # it only reads the graph
-        *("path", "use_cache", "progress", "announces"),  # the key has the texts instead of their place
+        *("examine_traps", "examine_states"),  # they only read the graph
+        *("path", "use_cache", "progress", "announces", "tell"),  # the key has the texts instead of their place
     }
 )
 
