@@ -8,7 +8,9 @@ import pytest
 from click.testing import CliRunner
 
 from pyspec import run
+from pyspec.base.deadline import OutOfTime
 from pyspec.cli.main import cli
+from pyspec.run.search import mutation
 from pyspec.run.search.shards import Shard
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
@@ -288,3 +290,26 @@ def test_a_score_says_what_it_rests_on_also_after_a_merge(tmp_path: Path) -> Non
     merged = run.merge(files)
     assert (merged.scope, merged.text) == (whole.scope, whole.text)
     assert merged.to_json()["skipped"] == whole.to_json()["skipped"] != []
+
+
+def test_the_mutants_that_were_decided_in_time_are_listed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def run_out(*_: object) -> None:
+        raise OutOfTime
+
+    whole = mutate(tmp_path)["mutants"]
+    monkeypatch.setattr(mutation, "_compared", run_out)
+    found = mutate(tmp_path)
+    assert found["exit_code"] == 3
+    assert found["score"] is None
+    assert [m["line"] for m in found["mutants"] if m["fate"] == "killed"] == [
+        m["line"] for m in whole if m["fate"] == "killed"
+    ]
+    assert {m["fate"] for m in found["mutants"]} == {"killed", "survived"}
+
+
+def test_generated_code_and_the_interpreter_call_the_same_mutants_equivalent(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    expected = mutate(tmp_path)["mutants"]
+    monkeypatch.setattr(mutation, "_compare_natively", lambda *_: {})
+    assert mutate(tmp_path)["mutants"] == expected

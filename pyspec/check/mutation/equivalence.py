@@ -55,7 +55,7 @@ class _Comparison:
         self._machine = Machine(mutant, only=())
         self._changed = changed_actions(original.instance.spec, mutant.spec)
         self._runners = [runner for runner in self._machine.runners if runner.name in self._changed]
-        self._fair = _names_actions(mutant.spec)
+        self._fair = names_actions(mutant.spec)
 
     def starts_in(self, initial: Iterable[State]) -> bool:
         """Whether the mutant has the original's variables, and these initial states."""
@@ -87,7 +87,7 @@ class _Comparison:
         return self._original.state(state.values())
 
 
-def _names_actions(spec: core.Spec) -> bool:
+def names_actions(spec: core.Spec) -> bool:
     """Whether fairness or a `taken(...)` depends on which action takes a step."""
     return bool(fairness_of(spec)) or any(function.taken for function in spec.functions)
 

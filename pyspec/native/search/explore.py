@@ -6,6 +6,7 @@ with explore(instance) as graph:
 
 from __future__ import annotations
 
+import operator
 import shutil
 import tempfile
 from array import array
@@ -99,6 +100,26 @@ class Graph:
         for first in range(0, len(states), BATCH):
             sources, actions, targets = self._search.list_steps(padded[first : first + BATCH], first, mask)
             yield sources, actions, array("l", map(numbers.get, targets, repeat(-1)))
+
+    def compare_variants(self, numbers: Iterable[int]) -> Iterator[bool]:
+        """Whether each variant has the initial states of the first, and its steps that change a state of this graph.
+
+        The instance must be one that `pyspec.model.instances.variants` has combined. A step that fails is left out.
+        """
+        states = [self._pad(words) for _, _, words in self._search.log()]
+        mask = self._pad((_ALL_BITS,) * self._search.most)
+        made = self._compiled.made
+
+        def list_steps(search: Search) -> Iterator[set[object]]:
+            yield {start.words for start in search.successors(None)}
+            for first in range(0, len(states), BATCH):
+                sources, _, targets = search.list_steps(states[first : first + BATCH], first, mask)
+                yield {step for step in zip(sources, targets, strict=True) if states[step[0]] != step[1]}
+
+        expected = list(list_steps(self._search))
+        for number in numbers:
+            with Search(self._search.lib, made, c_options(SearchOptions(), made, "", number)) as variant:
+                yield all(map(operator.eq, expected, list_steps(variant)))
 
     def _pad(self, words: Words) -> bytes:
         return array("Q", words).tobytes().ljust(8 * self._search.most, b"\0")

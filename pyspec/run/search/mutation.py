@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -51,7 +52,7 @@ SHORT = 0.5
 #: Mutants compiled together.
 TOGETHER = 24
 WORKERS = processors()
-#: The interpreter compares behaviours in models of up to this many states, counted without symmetry.
+#: Behaviours are compared in models of up to this many states, counted without symmetry.
 COMPARED = 50_000
 #: The outcomes of a mutant. Over several models, the earliest in this list counts.
 FATES = ("killed", "survived", "unfinished", "same counts", "equivalent")
@@ -95,10 +96,21 @@ class _Searched:
     distinct: int | None = None
 
 
+#: Takes the position of a mutant among those that are searched, and what is known of it so far.
+OnResult = Callable[[int, MutantResult], object]
+
+
 def search_mutants(
-    request: Request, more: tuple[str, ...], shard: Shard, jobs: int | None = None
+    request: Request,
+    more: tuple[str, ...],
+    shard: Shard,
+    jobs: int | None = None,
+    on_decided: OnResult = lambda _, __: None,
 ) -> list[MutantResult]:
-    """The outcome of each mutant, in source order. A mutant is searched in further models until it is killed."""
+    """The outcome of each mutant, in source order. A mutant is searched in further models until it is killed.
+
+    `on_decided` learns early of each outcome that more time would not change.
+    """
     from pyspec.check.mutation.mutants import mutants
     from pyspec.lang.queries.unedited import omit_edits
     from pyspec.model.instances.instance import choose_model
@@ -108,15 +120,20 @@ def search_mutants(
     every = list(mutants(spec, request.flaws))[shard.number - 1 :: shard.of]
     fates: dict[int, MutantResult] = {}
     workers = jobs or WORKERS
+
+    def pass_on(left: list[int], is_last: bool, at: int, result: MutantResult) -> None:
+        if result.fate == "killed" or (is_last and result.fate in ("survived", "equivalent")):
+            on_decided(left[at], _worse(fates.get(left[at]), result))
+
     with worker_pool(workers) as pool:
         for name in models:
             left = [i for i in range(len(every)) if i not in fates or fates[i].fate != "killed"]
             if left:
-                found = _in_model(
-                    pool, workers, replace(request, model=name if spec.models else None), spec, [every[i] for i in left]
-                )
+                asked = replace(request, model=name if spec.models else None)
+                on_result = partial(pass_on, left, name == models[-1])
+                found = _in_model(pool, workers, asked, spec, [every[i] for i in left], on_result)
                 fates |= {i: _worse(fates.get(i), fate) for i, fate in zip(left, found, strict=True)}
-    return _explain([fates[i] for i in range(len(every))])
+    return explain_survivors([fates[i] for i in range(len(every))])
 
 
 def _worse(one: MutantResult | None, other: MutantResult) -> MutantResult:
@@ -125,7 +142,12 @@ def _worse(one: MutantResult | None, other: MutantResult) -> MutantResult:
 
 
 def _in_model(
-    pool: ProcessPoolExecutor, workers: int, request: Request, spec: Spec, mutants: Sequence[Mutant]
+    pool: ProcessPoolExecutor,
+    workers: int,
+    request: Request,
+    spec: Spec,
+    mutants: Sequence[Mutant],
+    on_result: OnResult,
 ) -> list[MutantResult]:
     plain = _plain(request, spec)
     each = replace(
@@ -134,10 +156,12 @@ def _in_model(
         max_seconds=max(LEAST, PATIENCE * plain.seconds),
         draft=plain.draft,
     )
-    found = _search_all(pool, workers, each, plain, mutants)
+    found = _search_all(pool, workers, each, plain, mutants, on_result)
     alike = {i: mutants[i] for i, one in sorted(found.items()) if one.distinct == plain.distinct <= COMPARED}
     compared = _compared(request, plain, spec, alike)
     results = [replace(found[i].result, fate=compared.get(i, found[i].result.fate)) for i in range(len(mutants))]
+    for i in compared:
+        on_result(i, results[i])
     # A search ends at the first violation, which may hide that of another claim. So those are asked for by themselves.
     claims = list_mutable_claims(_instantiate(request, spec).spec)
     left = [i for i, result in enumerate(results) if result.fate == "killed"]
@@ -166,7 +190,12 @@ def list_unviolated(claims: Sequence[str], results: Sequence[MutantResult]) -> t
 
 
 def _search_all(
-    pool: ProcessPoolExecutor, workers: int, each: Request, plain: Plain, mutants: Sequence[Mutant]
+    pool: ProcessPoolExecutor,
+    workers: int,
+    each: Request,
+    plain: Plain,
+    mutants: Sequence[Mutant],
+    on_result: OnResult = lambda _, __: None,
 ) -> dict[int, _Searched]:
     parts = max(math.ceil(len(mutants) / TOGETHER), min(workers, len(mutants)))
     jobs = [(each, plain, mutants[i::parts]) for i in range(parts)]
@@ -175,7 +204,9 @@ def _search_all(
         # The time limit cannot interrupt a wait, so the wait has its own.
         firsts = {pool.submit(_try, job): first for first, job in enumerate(jobs)}
         for task in as_completed(firsts, seconds_left(None)):
-            found |= dict(zip(range(firsts[task], len(mutants), parts), task.result(), strict=True))
+            for at, searched in zip(range(firsts[task], len(mutants), parts), task.result(), strict=True):
+                found[at] = searched
+                on_result(at, searched.result)
     except TimeoutError:
         raise OutOfTime from None
     _require_time_left()
@@ -196,9 +227,37 @@ def _compared(request: Request, plain: Plain, spec: Spec, mutants: dict[int, Mut
     if not mutants:
         return {}
     specs = (unmutated(spec, request.flaws), *(mutant.spec for mutant in mutants.values()))
-    original, *changed = (_instantiate(request, one, plain.widened) for one in specs)
-    answers = zip(mutants, equivalent(original, changed, COMPARED), strict=True)
-    return {i: "equivalent" if same else "survived" for i, same in answers if same is not None}
+    original, *instances = (_instantiate(request, one, plain.widened) for one in specs)
+    changed = dict(zip(mutants, instances, strict=True))
+    answers = _compare_natively(original, changed)
+    if rest := {i: instance for i, instance in changed.items() if i not in answers}:
+        answers |= zip(rest, equivalent(original, list(rest.values()), COMPARED), strict=True)
+    return {i: "equivalent" if same else "survived" for i, same in answers.items() if same is not None}
+
+
+def _compare_natively(original: Instance, mutants: dict[int, Instance]) -> dict[int, bool | None]:
+    """The answers of `equivalent`, for the mutants that generated code can judge. Each must have passed its search.
+
+    That code overlooks a step that fails. But such a mutant reaches no failure, unless a view has hidden it.
+    """
+    from pyspec.check.mutation.equivalence import names_actions
+    from pyspec.check.options import NativeUnavailable
+    from pyspec.lang.core.walk import functions_called
+    from pyspec.model.instances.variants import alike, combine
+    from pyspec.native.search.explore import explore
+
+    variants = {i: mutant for i, mutant in mutants.items() if alike(original, mutant)}
+    may_change_limit = functions_called(original.limits, {one.name: one for one in original.spec.functions})
+    whole = combine([original, *variants.values()])
+    if not variants or whole is None or original.view is not None or may_change_limit:
+        return {}
+    with suppress(NativeUnavailable, OSError), explore(whole, max_states=COMPARED + 1) as graph:
+        answers = zip(variants, graph.compare_variants(range(1, len(variants) + 1)), strict=True)
+        # The code does not tell with which arguments an action takes a step.
+        needs_names = names_actions(original.spec)
+        if_same = True if graph.complete else None
+        return {i: if_same if same else False for i, same in answers if not (same and needs_names)}
+    return {}
 
 
 def _instantiate(request: Request, spec: Spec, widened: tuple[tuple[str, int], ...] = ()) -> Instance:
@@ -325,7 +384,7 @@ def _name_bound(result: CheckResult) -> str:
     return "limit" if result.limited else "view" if result.viewed else ""
 
 
-def _explain(results: list[MutantResult]) -> list[MutantResult]:
+def explain_survivors(results: list[MutantResult]) -> list[MutantResult]:
     """Adds the reasons that `# survives:` comments give for the lines of the mutants that were not killed."""
     files = [Source(file, read_text(file)) for file in {result.file for result in results} if Path(file).is_file()]
     reasons = {(file.file, note.line): note.reason for file in files for note in list_survivor_notes(file)}

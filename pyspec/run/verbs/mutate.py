@@ -6,20 +6,27 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from pyspec.base.deadline import refusing_after
+from pyspec.base.deadline import OUT_OF_TIME, OutOfTime, time_limit
 from pyspec.base.interrupts import ending_at_interrupt
 from pyspec.base.scope import NOT_CHOSEN, CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.source import Source
 from pyspec.base.text import read_text
 from pyspec.base.words import plural
 from pyspec.check.mutation.survivors import describe_stale_notes
-from pyspec.run.reports import diagnostics, outcomes
+from pyspec.run.reports import diagnostics, exits, outcomes
 from pyspec.run.reports.outcomes import Outcome, RunResult
 from pyspec.run.reports.schema import DiagnosticReport
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import OnLine, Printer, Transcript
 from pyspec.run.search.discovery import locate
-from pyspec.run.search.mutation import FATES, MutantResult, list_mutable_claims, list_unviolated, search_mutants
+from pyspec.run.search.mutation import (
+    FATES,
+    MutantResult,
+    explain_survivors,
+    list_mutable_claims,
+    list_unviolated,
+    search_mutants,
+)
 from pyspec.run.search.runner import Request, load
 from pyspec.run.search.shards import Shard
 from pyspec.run.search.warnings import report_warnings
@@ -67,20 +74,27 @@ def mutate(
     """Searches every mutant of a specification, as `pyspec mutate` does; it fails with a score below `threshold`.
 
     Mutants that survive `model` are searched in the models of `then`. A `shard` leaves the threshold to
-    `pyspec merge`, unless `score_shard` is given. After `max_seconds` the result has exit code 3 and no score.
+    `pyspec merge`, unless `score_shard` is given. After `max_seconds` the result has exit code 3, the
+    mutants that were decided by then, and no score.
     """
     if not 0 <= threshold <= 100:
         raise UsageError(f"threshold must be from 0 to 100, not {threshold}")
     positive(jobs=jobs, max_seconds=max_seconds)
     path, more, threshold = locate(spec, folders=False), as_names(then), float(threshold)
     request = Request(path, model, as_constants(consts), as_names(flaws), threads=1)
-    with refusing_after(max_seconds):
-        fates = search_mutants(request, more, shard or Shard(1, 1), jobs)
-        skipped = [*_list_unused_claims(path), *_list_unchosen(request, more)]
-        left_out = {omission.claim for omission in skipped}
-        claims = [name for name in list_mutable_claims(load(path)) if name not in left_out]
-        warnings = _list_stale_notes(path, fates)
-        of_spec = report_warnings(path, (model, *more), request.consts)
+    decided: dict[int, MutantResult] = {}
+    try:
+        with time_limit(max_seconds):
+            fates = search_mutants(request, more, shard or Shard(1, 1), jobs, decided.__setitem__)
+            skipped = [*_list_unused_claims(path), *_list_unchosen(request, more)]
+            left_out = {omission.claim for omission in skipped}
+            claims = [name for name in list_mutable_claims(load(path)) if name not in left_out]
+            warnings = _list_stale_notes(path, fates)
+            of_spec = report_warnings(path, (model, *more), request.consts)
+    except OutOfTime as late:
+        if not decided:
+            raise late.to_error() from None
+        return _list_unscored(path, explain_survivors([decided[at] for at in sorted(decided)]), on_line)
     if shard is None or score_shard:
         return score_mutants(
             path, fates, threshold, on_line, skipped=skipped, warnings=warnings, of_spec=of_spec, claims=claims
@@ -93,6 +107,20 @@ def mutate(
     return MutateRun.conclude(
         scored.outcomes, scored.scope, scored.text, report, mutants=scored.mutants, score=scored.score
     )
+
+
+def _list_unscored(spec: str, fates: list[MutantResult], on_line: OnLine | None) -> MutateRun:
+    """The result at the time limit. The mutants that are decided early are no fair sample, so they get no score."""
+    out = Transcript(on_line)
+    for fate in fates:
+        if fate.fate != "killed":
+            out.print(_line(fate))
+    out.print(f"killed {_killed(fates)} of the {plural(len(fates), 'mutant')} that were decided in time")
+    problem = f"no score: {OutOfTime().describe()}"
+    out.print(problem)
+    late = Outcome(spec, "mutants", "score", problem, code=OUT_OF_TIME, severity=exits.BUDGET, spec=spec)
+    report = {"spec": spec, "score": None, "killed": _killed(fates), "mutants": [vars(fate) for fate in fates]}
+    return MutateRun.conclude([late], VerdictScope(), out.text, report, mutants=tuple(fates))
 
 
 def _list_stale_notes(path: str, fates: Sequence[MutantResult]) -> list[str]:
