@@ -46,8 +46,9 @@ Checked = tuple[Instance, CheckResult, VerdictScope]
 MOST_REAL_STATES = 10_000
 #: Most slips and occasions show in so many states, which take C a moment.
 FIRST_STATES = 10_000
-#: These reach the occasions at the end of a behaviour, which a breadth-first search meets last.
-DEEP_WALKS = WalkPlan(runs=300, steps=300, seed=0)
+#: These reach the occasions at the end of a behaviour, which a breadth-first search meets last. The second kind
+#: gets past an action that is always enabled and ends the work, such as an abort.
+DEEP_WALKS = (WalkPlan(runs=300, steps=300, seed=0), WalkPlan(runs=600, steps=100, seed=1, neglects=3))
 
 
 @contextmanager
@@ -192,7 +193,10 @@ def find_vacuity(
         search = partial(searcher.search, [], group=group, viewed=model.view is not None)
         found = search(replace(options, max_states=FIRST_STATES)) if model.watches else Findings()
         if model.watches and found.stopped_by == "states":
-            found = searcher.walk([], replace(DEEP_WALKS, max_seconds=seconds_left(None)))
+            for plan in DEEP_WALKS:
+                found = searcher.walk([], replace(plan, max_seconds=seconds_left(None)))
+                if not model.watches or found.stopped_by or found.error:
+                    break
             if model.watches and not found.stopped_by:
                 found = search(options)
         if found.error:

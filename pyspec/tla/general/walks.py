@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import random
 import time
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -28,6 +28,8 @@ class WalkPlan:
     seed: int
     max_seconds: float | None = None
     with_liveness: bool = False  # look for a fair cycle in each
+    #: Unless it is 0, each walk picks one in so many actions, and takes those only where it can take no other.
+    neglects: int = 0
 
 
 def take_walks(model: Model, claims: Sequence[Claim], plan: WalkPlan) -> Findings:
@@ -44,7 +46,9 @@ def take_walks(model: Model, claims: Sequence[Claim], plan: WalkPlan) -> Finding
                     judge.found.stopped_by = "time"
                     break
                 moves = [Move(None, (), chance.choice(initial))]
-                _walk(judge, moves, plan.steps, chance, seen)
+                actions = range(len(judge.found.fired) if plan.neglects else 0)
+                neglected = {action for action in actions if not chance.randrange(plan.neglects)}
+                _walk(judge, moves, plan.steps, chance, seen, neglected)
                 if plan.with_liveness:
                     seek_fair_cycle(judge, [move.state for move in moves])
                 forget_orders()
@@ -92,7 +96,7 @@ def _admit(judge: Judge, moves: list[Move], move: Move) -> bool:
     return False
 
 
-def _choose_move(judge: Judge, moves: list[Move], chance: random.Random) -> Move | None:
+def _choose_move(judge: Judge, moves: list[Move], chance: random.Random, neglected: Container[int]) -> Move | None:
     """A random move within the limits, if there is one. Raises Finished."""
     action = moves[-1].action
     try:
@@ -103,7 +107,7 @@ def _choose_move(judge: Judge, moves: list[Move], chance: random.Random) -> Move
         # First an action, so that one with many arguments is not favoured.
         actions = sorted({step[0] for step in steps})
         chance.shuffle(actions)
-        for action in actions:
+        for action in sorted(actions, key=neglected.__contains__):
             candidates = (
                 Move(action, arguments, judge.store(judge.complete(known, action), action))
                 for number, arguments, known in steps
@@ -117,12 +121,14 @@ def _choose_move(judge: Judge, moves: list[Move], chance: random.Random) -> Move
     return None
 
 
-def _walk(judge: Judge, moves: list[Move], steps: int, chance: random.Random, seen: set[State]) -> None:
+def _walk(
+    judge: Judge, moves: list[Move], steps: int, chance: random.Random, seen: set[State], neglected: Container[int]
+) -> None:
     found = judge.found
     while True:
         seen.add(moves[-1].state)
         found.generated += 1
         found.depth = max(found.depth, len(moves) - 1)
-        if len(moves) > steps or not (move := _choose_move(judge, moves, chance)):
+        if len(moves) > steps or not (move := _choose_move(judge, moves, chance, neglected)):
             return
         moves.append(move)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -9,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.resources import peak_memory
 from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports.diagnostics import from_json, to_json
 from pyspec.run.reports.report import of_result
@@ -147,7 +149,10 @@ def search_either_way(
     searches = TwoSearches(
         watched, partial(typed, request), report_search, lambda same: same, _amend, is_tlc, skip=_skip
     )
+    began = time.monotonic()
     report = searches.decide()
+    # The report is that of one search. The others, and the look for vacuity, have cost something too.
+    report = {**report, "seconds": round(time.monotonic() - began, 3), "peak_bytes": peak_memory()}
     return report if is_tlc else settle_doubts(report, comments)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,9 @@ import pytest
 import pyspec
 from pyspec import run
 from pyspec.tla.general import checking
+from pyspec.tla.general.engines import UntypedEngine
+from pyspec.tla.loading import read_config
+from pyspec.tla.verbs import models
 from tests.tla.translate.helpers import write
 
 LOCK = r"""CONSTANTS Node, Spare, Nil
@@ -199,3 +203,19 @@ Never == n = 10 => Len(text) = 1"""
     report = run.check(path, engine="native", resume=tmp_path / "saved").to_json()
     assert "resumed with 5 states" in report["notes"]
     assert [(warning["code"], warning["line"]) for warning in report["doubts"]] == [("U0726", 5), ("U0801", 7)]
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.compiler)])
+def test_walks_reach_an_occasion_that_any_abort_rules_out(tmp_path: Path, engine: str) -> None:
+    body = r"""VARIABLES n, aborted
+Init == n = 0 /\ aborted = FALSE
+Work == ~aborted /\ n < 40 /\ n' = n + 1 /\ UNCHANGED aborted
+Abort == aborted' = TRUE /\ UNCHANGED n
+Next == Work \/ Abort"""
+    files = models.model(str(write(tmp_path, body, "INIT Init NEXT Next")))
+    with checking.compile_model(files, read_config(files)) as model:
+        plain, neglecting = (
+            UntypedEngine(model, engine).walk([], replace(plan, runs=30)) for plan in checking.DEEP_WALKS
+        )
+    assert plain.distinct < 40
+    assert neglecting.distinct > 40

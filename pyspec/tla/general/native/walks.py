@@ -79,7 +79,7 @@ class NativeWalks:
             raise Finished
         used = 0
         while self._left and used < MOST_BYTES:
-            used = machine.run("walk", min(self.plan.steps, ABSENT))
+            used = machine.run("walk", min(self.plan.steps, ABSENT), self.plan.neglects)
             self._left -= 1
             if self._is_lively:
                 REGISTERS[WALK] = machine.shared.walk

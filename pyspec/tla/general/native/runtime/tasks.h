@@ -159,7 +159,8 @@ TASK(list_starts) { /* the number of walks so far; returns whether there is an i
     return starts.count > 0;
 }
 
-TASK(walk) { /* the most steps; returns the bytes that walks have left behind */
+TASK(walk) { /* the most steps, and the share of neglected actions; returns the bytes that walks have left behind */
+    neglected = given[1];
     walk(given[0]);
     if (records_steps) record_walk();
     return 2 * (u64)(listed_end - FIRST_LISTED) + 32 * (seen.index.count + listed_values.count);

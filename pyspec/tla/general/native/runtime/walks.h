@@ -4,6 +4,7 @@ EXPORT Array path; /* the numbers of the states of a walk, or of a lasso */
 static Array starts;
 static Map seen; /* hashes of states, only to count them */
 static u64 random_state;
+static u64 neglected; /* one in so many actions, or 0: `WalkPlan.neglects` */
 
 static u32 random_below(u32 count) { return number_below(random_state++, count); }
 
@@ -36,11 +37,14 @@ static void keep_admitted_starts(void) {
 
 /* One of the actions that have an untried step, so that none is favoured by its arguments; ABSENT if none has. */
 static u32 choose_action(u64 start) {
-    u32 steps_of[fired.count / 2 + 1], actions = 0, chosen = ABSENT;
+    u32 steps_of[fired.count / 2 + 1], actions[2] = {0}, chosen[2] = {ABSENT, ABSENT};
     memset(steps_of, 0, sizeof steps_of);
-    EACH_STEP(step, start)
-        if (step[width] != ABSENT && !steps_of[step[width]]++ && !random_below(++actions)) chosen = step[width];
-    return chosen;
+    EACH_STEP(step, start) {
+        if (step[width] == ABSENT || steps_of[step[width]]++) continue;
+        bool is_neglected = neglected && !number_below(mix(shared.walk, step[width]), neglected);
+        if (!random_below(++actions[is_neglected])) chosen[is_neglected] = step[width];
+    }
+    return chosen[!actions[0]];
 }
 
 /* Pops the steps from `start` on, and writes a random one within the limits, if any. All of its action are checked. */
