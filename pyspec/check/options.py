@@ -62,8 +62,8 @@ class Rival(Protocol):
     def is_due(self, totals: Sequence[int], expanded: int) -> bool:
         """Whether the search should pause. It has `totals` states up to each last level, and has expanded so many."""
 
-    def take_turn(self, depth: int) -> None:
-        """Called while the search is paused at this depth. An exception ends it."""
+    def take_turn(self, totals: Mapping[int, int]) -> None:
+        """Called while the search is paused, with those totals by their depth. An exception ends the search."""
 
 
 @dataclass(frozen=True, kw_only=True)

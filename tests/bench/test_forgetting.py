@@ -24,7 +24,7 @@ ACCEPTING_BUDGET = ["/bin/sh", "-c", '"$@" || [ $? = 3 ]', "sh"]
 
 def measure(version, path, options):
     """The columns of one search, and its CPU seconds."""
-    words = ["check", str(path), "--json", "--threads", "1", *options]
+    words = ["check", str(path), "--json", "--threads", "1", "--no-hunt", *options]
     output, cpu, _, peak = measured(
         [*ACCEPTING_BUDGET, sys.executable, "-P", "-m", "pyspec", *words], **version.environment
     )

@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
+from typing import Any
 from unittest import mock
 
 from pyspec.check.larger import hunt
+from pyspec.check.options import SearchOptions
+from pyspec.check.plan import covering
+from pyspec.check.plan.ledger import InstanceSearch
+from pyspec.check.room import SearchedInstance
+from pyspec.model.instances.instance import Instance
 from pyspec.native.search import build, side_hunt
 from tests.metamorphic.questions import Disagreement, NotCompared, Question, Session, compare_checks
 
@@ -14,6 +21,24 @@ def hunt_beside(session: Session, question: Question) -> None:
     """A search that hunts from its start has the same verdicts."""
     with mock.patch.object(side_hunt, "FIRST_TURN", 0), mock.patch.object(side_hunt, "TURN", 1e-6):
         compare_checks(session, question.with_options(engine="native", hunt=True))
+
+
+def cover_first(session: Session, question: Question) -> None:
+    """The search that skips covered states has the verdicts of the full one. Here it has a whole turn before that."""
+    make = covering.CoveringSearch
+
+    def make_eager(search_own: InstanceSearch, *others: Any) -> covering.CoveringSearch:
+        def search(instance: Instance, options: SearchOptions) -> SearchedInstance:
+            if options.rival and options.rival.is_due((), 0):
+                options.rival.take_turn({0: 1})
+            return search_own(instance, options)
+
+        return make(search, *others)
+
+    with mock.patch.multiple(
+        covering, CoveringSearch=make_eager, FIRST_TURN=0, SHORT_TURN=math.inf, LONG_TURN=math.inf
+    ):
+        compare_checks(session, replace(question.with_options(engine="native", hunt=True), same_counts=False))
 
 
 def hunt_in_larger(session: Session, question: Question) -> None:

@@ -6,6 +6,8 @@ from tests.metamorphic.templates import make_choices
 
 PROTOCOL = """protocol growing
 <<sort ~ sort ~ ordered sort>> Peer
+const NONEMPTY: set[set[Peer]] = {q for q in subsets(Peer) if len(q) > 0}
+const SINGLE: set[set[Peer]] = {q for q in subsets(Peer) if len(q) == 1}
 message Ask(n: 0..2) from Node
 var phase: 0..2 = 0
 var flag: bool = false
@@ -26,11 +28,11 @@ action advance:
     << ~ ~ ~ ~ ~ ~ ~ done = {} ~ done -= {1}>>
 action look<<given: ~ ~ ~ (k in $set)>>:
     $statement
-def has(s: set[int], n: int) -> bool: <<n in s ~ exists x in s: 2 // (x + n) > 0 ~ all x in s: x != n>>
+def has(s: set[int], n: int) -> bool: <<n in s ~ exists x in s: 2 // (2 - x) > n ~ exists x in s: 2 // (2 - x) > 0 ~ all x in s: x != n>>
 def asked() -> set[int]: {m.n for m in network.Ask}
 def depth(k: int) -> int: 2 // (2 - len(done)) + <<0 ~ 2 // len(done)>> if k == 0 else depth(k - 1)
 invariant safe:
-    <<not flag or phase < 3 ~ phase < 3 ~ not flag ~ not ($bool) ~ flag implies $bool ~ $bool implies phase > 0>>
+    $claim
 << ~ ~ reachable goal: <<flag ~ flag and $bool ~ phase == 2 and $bool>> >>
 << ~ ~ ~ step moves: <<phase <= phase' ~ flag == flag' or phase > 0 ~ phase == phase' or $bool>> >>
 model full:
@@ -38,21 +40,29 @@ model full:
     << ~ ~ ~ ~ ~ limit phase < 2 ~ limit $bool>>
     << ~ ~ ~ ~ ~ forget m in network.Ask: <<m.n < phase ~ m.n in done ~ m.n not in done ~ m.n <= phase>> >>
 """
-#: What each placeholder may become. The first three have none themselves, so that every expansion ends.
+#: What a placeholder may become. The first three truth values, sets and numbers have none, so each expansion ends.
 GRAMMAR = {
     "$statement": (
         *["when $bool\n    flag = true"] * 6,
         "let found = $bool\n    when <<found ~ not found ~ phase == 1>>\n    flag = true",
-        "let some = $set\n    when <<1 in some ~ exists x in some: 2 // x == 1 ~ len(some) < 2>>\n    flag = true",
+        "let some = $set\n    when <<1 in some ~ exists x in some: 2 // (2 - x) > 0 ~ len(some) < 2>>\n    flag = true",
         "let unused = $int\n    flag = true",
         "if $bool: flag = true",
         "flag = $bool",
         "assert $bool\n    flag = true",
         "assert not ($bool)\n    flag = true",
         "any x in $set where <<x > 0 ~ 2 // x == 1 ~ $bool>>\n    flag = x == 1",
+        "any x in 0..1 where $bool\n    flag = x == 1",
+        "when <<has(asked(), 0) ~ all x in {0, 1, 2} - asked(): 2 // x > 0>>\n    flag = true",
+        "when {m.from for m in network.Ask} in <<NONEMPTY ~ SINGLE>>\n    flag = true",
         "for x in $set:\n        flag = x == 1",
         "either:\n        when $bool\n    or:\n        when phase == 2\n    flag = true",
         "done += <<{1} ~ {x for x in $set if x in 0..2}>>\n    when $bool\n    flag = true",
+    ),
+    "$claim": (
+        "<<not flag or phase < 3 ~ phase < 3 ~ not flag>>",
+        "<<not ($bool) ~ flag implies $bool>>",
+        "<<$bool ~ $bool ~ (exists x in asked(): 2 // (2 - x) > 0)>> implies phase <<> 0 ~ < 3>>",
     ),
     "$bool": (
         "1 in done",
@@ -67,7 +77,7 @@ GRAMMAR = {
         "(not $bool)",
         "(<<true ~ false ~ 2 // phase == 1>> if $bool else <<false ~ true ~ 2 // phase == 1>>)",
         "has($set, phase)",
-        "{m.from for m in network.Ask} <<== Peer ~ != Peer ~ in {q for q in subsets(Peer) if len(q) <<> 0 ~ == 1>>}>>",
+        "{m.from for m in network.Ask} <<== ~ !=>> Peer",
     ),
     "$set": (
         "done",

@@ -36,7 +36,8 @@ _NATIVE_TESTS = (
     "run/test_checkpoints trusted/test_generated_c cli/test_together"
 )
 #: No exhaustive pass rests on samples or diagrams, and MPI runs in other processes, which would not have the mutant.
-_NOT_MUTATED = "guided guide facts distance walk work classes steps ranks"
+#: Covering has an area of its own.
+_NOT_MUTATED = "guided guide facts distance walk work classes steps ranks covering cover antichains elements"
 
 AREAS = {
     "symmetry": TrustedArea("model/instances/symmetry check/canonical", "trusted/test_symmetry model/test_instance"),
@@ -44,6 +45,12 @@ AREAS = {
         "native/reduction/accesses native/reduction/guards native/reduction/transitions native/reduction/visible "
         "native/search/reduced",
         "trusted/test_dependence trusted/test_reduced",
+    ),
+    "covering": TrustedArea(
+        "check/covering/* native/codegen/covering native/runtime/cover native/runtime/antichains "
+        "native/runtime/elements",
+        "check/test_covering check/test_covering_random",
+        needs_compiler=True,
     ),
     "polarity": TrustedArea("lang/core/polarity", "trusted/test_polarity lang/test_forging_choice"),
     "forging": TrustedArea(

@@ -5,6 +5,7 @@ An objection drops a guess, or the strict forms, so this ends. Each run that is 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -48,12 +49,16 @@ class CoveringAttempts:
         self._covering = Covering(names)
         self._objections = objections or ForgetObjections()  # of the full search, to the written rules
         self._roomy = _make_room(full)
-        self._guesses = self._guess()
+        self._guesses: dict[str, list[GuessedRule]] = {}
+        self._has_guessed = False
         self._reduction = StateReduction((), (), ())
 
     def decide(self, search: InstanceSearch, options: SearchOptions) -> CheckResult | None:
         """The result with the runs of the full model. None if a budget ends the search, or it cannot be trusted."""
-        with suppress(SpecError):
+        with suppress(SpecError, RecursionError, MemoryError):  # the full search may still succeed
+            if not self._has_guessed:
+                self._has_guessed = True
+                self._guesses = self._guess(min(MOST_GUESSING, (options.max_seconds or math.inf) / 2))
             while result := self._search_once(search, options):
                 if result.stopped_by == "interrupt":
                     raise KeyboardInterrupt
@@ -73,7 +78,7 @@ class CoveringAttempts:
         tried = (f"a search that {_describe(self._reduction)} did not finish either",) if is_tried else ()
         return (*tried, *self._reduction.obstacles)
 
-    def _guess(self) -> dict[str, list[GuessedRule]]:
+    def _guess(self, seconds: float) -> dict[str, list[GuessedRule]]:
         """Only for the messages that no claim can see, and that the written rules leave alone."""
         full = self._roomy
         if full.recipe is None or not full.spec.files:
@@ -82,7 +87,7 @@ class CoveringAttempts:
         taken = variables_read((*claims_of(full.spec, self._covering.properties), *full.forgets), functions)
         taken |= ForgetRules(full, range(len(full.forgets))).pools.keys()
         with suppress(SpecError, OSError):  # the file may have changed during the search
-            return dict(guess_rules(full, full.spec.files[0], StateSample((), (), ()), MOST_GUESSING, taken))
+            return dict(guess_rules(full, full.spec.files[0], StateSample((), (), ()), seconds, taken))
         return {}
 
     # ----------------------------------------------------------------------------------------------- searching

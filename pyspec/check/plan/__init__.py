@@ -88,7 +88,8 @@ def decide(
 
         ledger.search_own = forgetting = ForgettingSearch(instance, options, engines.search)
     if engines.is_native and may_cover(instance, options):
-        ledger.search_own = CoveringSearch(ledger.search_own, engines.search, forgetting and forgetting.objections)
+        objections = forgetting.objections if forgetting else None
+        ledger.search_own = CoveringSearch(ledger.search_own, engines.search, objections)
     watch = None
     if instance.spec.refines and "the claims of refined protocols" not in omit:
         from pyspec.check.plan.watching import ClaimWatch

@@ -4,14 +4,14 @@ The full search begins, so a small model keeps its counts and its shortest count
 *turn* of the rival. A rival that decides all claims has the result. Otherwise the full search goes on where it was.
 
 A turn starts from the initial states, and takes a small share of the time that the full search has had. A rival that
-gets deeper with that share is likely to finish first, so its turn is then much longer.
+needs far fewer states for the same depth is likely to finish first, so its turn is then much longer.
 """
 
 from __future__ import annotations
 
 import os
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -36,6 +36,8 @@ TURN_FACTOR = 4
 SHORT_SEARCH = 25.0
 #: A turn, as a multiple of the time of the full search. All short turns together take less than a fifth.
 SHORT_TURN, LONG_TURN = 1 / 7, 10
+#: The factor in states that earns a long turn. A state of the rival costs up to five times as much.
+LEAST_GAIN = 10
 
 
 def may_cover(instance: Instance, options: SearchOptions) -> bool:
@@ -118,7 +120,7 @@ class _Rival:
         states = estimate_total(totals)
         return states is None or spent * max(states / max(expanded, 1), 1) >= SHORT_SEARCH
 
-    def take_turn(self, depth: int) -> None:
+    def take_turn(self, totals: Mapping[int, int]) -> None:
         from pyspec.check.covering.attempts import CoveringAttempts
 
         spent = _read_cpu() - self._cpu_of_others
@@ -126,7 +128,9 @@ class _Rival:
         self._attempts = attempts = self._attempts or CoveringAttempts(self._instance, names, self._objections)
         self._due = None
         try:
-            self._decided = attempts.decide(self._limit_turn(spent, depth), self._options.deduct(self._count_seconds()))
+            self._decided = attempts.decide(
+                self._limit_turn(spent, totals), self._options.deduct(self._count_seconds())
+            )
         except _TurnIsOver:
             self._due = TURN_FACTOR * spent
         finally:
@@ -161,19 +165,23 @@ class _Rival:
     def _name_rest(self) -> str:
         return ", ".join(claim.name for claim in self._need_graph) or "whether the design can get stuck"
 
-    def _limit_turn(self, spent: float, depth_of_full: int) -> InstanceSearch:
+    def _limit_turn(self, spent: float, totals: Mapping[int, int]) -> InstanceSearch:
         """A search that raises _TurnIsOver. The time of compilers does not count, since a turn cannot do without."""
         used = 0.0
 
         def search(instance: Instance, options: SearchOptions) -> SearchedInstance:
             last: float | None = None
+            level = 0
+            is_ahead = False
 
             def watch(distinct: int, generated: int, depth: int, queue: int) -> None:
-                nonlocal used, last
+                nonlocal used, last, level, is_ahead
                 now = time.process_time()
                 used += now - (last or now)
                 last = now
-                is_ahead = self._is_enough and depth > depth_of_full
+                if depth > level and self._is_enough:  # the level has just begun, so its count is comparable
+                    level = depth
+                    is_ahead = depth > max(totals) or LEAST_GAIN * distinct <= totals.get(depth, 0)
                 if used > spent * (LONG_TURN if is_ahead else SHORT_TURN):
                     raise _TurnIsOver
                 if is_ahead and self._options.progress:
