@@ -28,7 +28,8 @@ action advance:
     << ~ ~ ~ ~ ~ ~ ~ done = {} ~ done -= {1}>>
 action look<<given: ~ ~ ~ (k in $set)>>:
     $statement
-def has(s: set[int], n: int) -> bool: <<n in s ~ exists x in s: 2 // (2 - x) > n ~ exists x in s: 2 // (2 - x) > 0 ~ all x in s: x != n>>
+def has(s: set[int], n: int) -> bool:
+    <<n in s ~ exists x in s: 2 // (2 - x) > n ~ exists x in s: 2 // (2 - x) > 0 ~ all x in s: x != n>>
 def asked() -> set[int]: {m.n for m in network.Ask}
 def depth(k: int) -> int: 2 // (2 - len(done)) + <<0 ~ 2 // len(done)>> if k == 0 else depth(k - 1)
 invariant safe:

@@ -21,6 +21,7 @@ from pyspec.check.forgetting.full_runs import FullRuns
 from pyspec.check.forgetting.objections import ForgetObjections
 from pyspec.check.forgetting.rules import ForgetRules
 from pyspec.check.options import SearchOptions
+from pyspec.check.plan.beyond import is_out_of_room
 from pyspec.check.plan.forgetting import DROPPED_RULE, ForgettingSearch
 from pyspec.check.plan.ledger import InstanceSearch
 from pyspec.check.plan.recheck import PLAIN_SECONDS, PLAIN_STATES
@@ -62,7 +63,8 @@ class CoveringAttempts:
             while result := self._search_once(search, options):
                 if result.stopped_by == "interrupt":
                     raise KeyboardInterrupt
-                if result.stopped_by:
+                # The fullest states are the first to exceed a capacity. That is no reason to end the full search.
+                if result.stopped_by or (result.error and is_out_of_room(result.error)):
                     return None
                 if confirmed := self._confirm(result):
                     return confirmed
@@ -145,6 +147,8 @@ class CoveringAttempts:
         claims = claims_of(spec, self._covering.properties)
         vacuous = (claim for claim in claims if is_called_vacuous(claim, result.warnings))
         if any(may_miss_occasion(spec, claim, self._reduction.covered) for claim in vacuous):
+            return None
+        if result.limited and not result.depth:  # the limit would be said to allow no step, although sets have grown
             return None
         runs = FullRuns(self._full, ())
         if result.error is not None:

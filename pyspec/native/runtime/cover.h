@@ -138,9 +138,11 @@ static void enter(Cx *cx, const Filling *f) {
     model_unpack(cx->cw, &cx->cur);
 }
 
-/* Runs the senders in turn, until none of them adds anything to cur. Returns 0 at an evaluation error. */
+/* Runs the senders in turn, until none of them adds anything to cur. Returns 0 at an evaluation error, which it reports,
+ * or if the search stops meanwhile. */
 static int fill(Cx *cx, Filling *f) {
     jmp_buf here;
+    const int is_searching = cx->stamp[0] != 0; /* or else it repeats the steps for a trace */
 #ifdef PYSPEC_HEAP_H
     KEEP /* each jump leaves some temporaries */
 #endif
@@ -150,11 +152,16 @@ static int fill(Cx *cx, Filling *f) {
     switch (_setjmp(here)) {
     case FAILED:
         cx->tap = NULL;
+        if (is_searching) failed(cx);
         return 0;
     case GREW:
+        if (is_searching && __atomic_load_n(&cx->g->stop, __ATOMIC_RELAXED)) {
+            cx->tap = NULL;
+            return 0;
+        }
         enter(cx, f);
         if (++f->tap.n <= f->tap.room) copy_words(f->tap.to + (f->tap.n - 1) * W_MAX, f->words, f->n);
-        if (cx->stamp[0]) cx->stamp[0] = ++cx->stamps;
+        if (is_searching) cx->stamp[0] = ++cx->stamps;
     }
     forget_changed(cx);
     memcpy(&cx->nxt, &cx->cur, sizeof(S));
@@ -216,10 +223,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     list_images(g, &cx->cur, &images);
     if (is_overtaken(g, &images)) return;
     unsigned size = images.image->size;
-    if (!fill(cx, &f)) {
-        failed(cx);
-        return;
-    }
+    if (!fill(cx, &f)) return;
     if (f.tap.n) list_images(g, &cx->cur, &images);
     if (images.image->size > size && !antichains_insert(g, &images)) return;
     cx->changed[0] = ~(U)0; /* the thread's previous state may not have been checked */
