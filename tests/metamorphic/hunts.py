@@ -18,13 +18,14 @@ from tests.metamorphic.questions import Disagreement, NotCompared, Question, Ses
 
 
 def hunt_beside(session: Session, question: Question) -> None:
-    """A search that hunts from its start has the same verdicts."""
+    """A search that hunts from its start has the same verdicts. So has one whose rival goes first."""
+    _cover_first(session, question)
     with mock.patch.object(side_hunt, "FIRST_TURN", 0), mock.patch.object(side_hunt, "TURN", 1e-6):
         compare_checks(session, question.with_options(engine="native", hunt=True))
 
 
-def cover_first(session: Session, question: Question) -> None:
-    """The search that skips covered states has the verdicts of the full one. Here it has a whole turn before that."""
+def _cover_first(session: Session, question: Question) -> None:
+    """The search that skips covered states has a whole turn before the full one."""
     make = covering.CoveringSearch
 
     def make_eager(search_own: InstanceSearch, *others: Any) -> covering.CoveringSearch:

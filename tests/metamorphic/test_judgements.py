@@ -11,6 +11,7 @@ tries. Each design is also asked about with a large number that no step depends 
 | a trap is the model's (`edge/way_out.py`) | here |
 | a refined claim fails also without the departure (`plan/excuses.py`) | here |
 | a run on ticks is not real; a message is forgotten | the changes `no_shortcut` and `forget_messages` |
+| a state is covered | the change `hunt_beside` |
 """
 
 from __future__ import annotations
