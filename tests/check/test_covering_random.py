@@ -182,6 +182,11 @@ def test_both_searches_reach_the_same_values_and_verdicts(seed, tmp_path):
     compare_searches(seed, tmp_path)
 
 
+@pytest.mark.compiler
+def test_a_search_that_ends_once_its_properties_are_decided_has_not_seen_all(tmp_path):
+    assert compare_searches(229, tmp_path)
+
+
 #: A file, a text in it, what replaces that text, and the first seed whose protocol shows the fault.
 PLANTED = [
     ("growth", 'FALLS, "more elements may disable', '(), "more elements may disable', 7),

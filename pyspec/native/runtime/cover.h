@@ -216,7 +216,7 @@ static void process(Cx *cx, const U *w, unsigned n, U pos, int expand) {
     Search *g = cx->g;
     Filling f = {{.offered = take_successor}, g->antichains->successors + (cx - g->cx), .n = n};
     Images images;
-    cx->expanded++;
+    cx->expanded += expand; /* also if it is left out, since it no longer waits */
     cx->pos = pos;
     copy_words(f.words, w, n);
     enter(cx, &f);
