@@ -4,7 +4,7 @@ The full search begins, so a small model keeps its counts and its shortest count
 *turn* of the rival. A rival that decides all claims has the result. Otherwise the full search goes on where it was.
 
 A turn starts from the initial states, and takes a small share of the time that the full search has had. A rival that
-needs far fewer states for the same depth is likely to finish first, so its turn is then much longer.
+reaches the same depth much sooner, or with far fewer states, is likely to finish first. Its turn is then much longer.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ TURN_FACTOR = 4
 SHORT_SEARCH = 25.0
 #: A turn, as a multiple of the time of the full search. All short turns together take less than a fifth.
 SHORT_TURN, LONG_TURN = 1 / 7, 10
-#: The factor in states that earns a long turn. A state of the rival costs up to five times as much.
-LEAST_GAIN = 10
+#: The factors that earn a long turn, in time or in states. The first may be missed while the code is not optimized.
+LEAST_SPEEDUP, LEAST_GAIN = 2, 10
 
 
 def may_cover(instance: Instance, options: SearchOptions) -> bool:
@@ -168,21 +168,26 @@ class _Rival:
     def _limit_turn(self, spent: float, totals: Mapping[int, int]) -> InstanceSearch:
         """A search that raises _TurnIsOver. The time of compilers does not count, since a turn cannot do without."""
         used = 0.0
+        behind = 0.0  # the part of that time in which the rival was not ahead
 
         def search(instance: Instance, options: SearchOptions) -> SearchedInstance:
             last: float | None = None
+            before = used
             level = 0
             is_ahead = False
 
             def watch(distinct: int, generated: int, depth: int, queue: int) -> None:
-                nonlocal used, last, level, is_ahead
+                nonlocal used, behind, last, level, is_ahead
                 now = time.process_time()
                 used += now - (last or now)
+                behind += 0 if is_ahead else now - (last or now)
                 last = now
                 if depth > level and self._is_enough:  # the level has just begun, so its count is comparable
                     level = depth
-                    is_ahead = depth > max(totals) or LEAST_GAIN * distinct <= totals.get(depth, 0)
-                if used > spent * (LONG_TURN if is_ahead else SHORT_TURN):
+                    of_full = totals.get(depth, 0)
+                    is_faster = LEAST_SPEEDUP * (used - before) <= spent * of_full / max(totals.values())
+                    is_ahead = depth > max(totals) or is_faster or LEAST_GAIN * distinct <= of_full
+                if used > spent * LONG_TURN or (not is_ahead and behind > spent * SHORT_TURN):
                     raise _TurnIsOver
                 if is_ahead and self._options.progress:
                     self._options.progress(distinct, generated, depth, queue)
