@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
-from pyspec.check.covering import attempts
 from pyspec.check.covering.reduction import Covering
 from pyspec.check.driver import EngineChoice
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan import covering
+from pyspec.check.plan import covering_attempts as attempts
 from pyspec.lang import load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine

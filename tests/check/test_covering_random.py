@@ -8,10 +8,10 @@ import pytest
 
 from pyspec.check import plan
 from pyspec.check.claims import claims_of
-from pyspec.check.covering.attempts import CoveringAttempts
 from pyspec.check.covering.reduction import STRICT_LEMMA, Covering, may_miss_occasion
 from pyspec.check.driver import INTERPRETER, EngineChoice
 from pyspec.check.options import SearchOptions
+from pyspec.check.plan.covering_attempts import CoveringAttempts
 from pyspec.lang import load_spec, load_text
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.instances.evaluate import Scope, evaluate

@@ -48,7 +48,7 @@ AREAS = {
     ),
     "covering": TrustedArea(
         "check/covering/* native/codegen/covering native/runtime/cover native/runtime/antichains "
-        "native/runtime/elements",
+        "native/runtime/elements check/plan/covering_attempts",
         "check/test_covering check/test_covering_random",
         needs_compiler=True,
     ),

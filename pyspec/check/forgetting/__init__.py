@@ -5,5 +5,6 @@ messages after each step. It does not know which ones it has deleted, so it asse
 message type that it stays obsolete, has no effect, and is not read (`conditions.py`). The engines search that instance
 like any other. `full_runs.py` repeats its runs in the full model, and `blame.py` finds the rule of a failed assertion.
 
-`pyspec.check.plan.forgetting` decides which searches to make.
+`guessed_rules.py` proposes rules for a model that lacks them. `pyspec.check.plan.forgetting` decides
+which searches to make.
 """

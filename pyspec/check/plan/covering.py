@@ -9,12 +9,12 @@ reaches the same depth much sooner, or with far fewer states, is likely to finis
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from pyspec.base import system
 from pyspec.base.extrapolation import estimate_total
 from pyspec.check.claims import claims_of
 from pyspec.check.options import SearchOptions
@@ -26,8 +26,8 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, ended_at_violation
 
 if TYPE_CHECKING:
-    from pyspec.check.covering.attempts import CoveringAttempts
     from pyspec.check.forgetting.objections import ForgetObjections
+    from pyspec.check.plan.covering_attempts import CoveringAttempts
 
 #: The CPU seconds of the full search before the first turn, and the factor from one turn to the next.
 FIRST_TURN = 10.0
@@ -87,7 +87,7 @@ class _TurnIsOver(Exception):
 
 def _read_cpu() -> float:
     """Including that of compilers."""
-    return sum(os.times()[:4])
+    return time.process_time() + system.ChildClock().read()
 
 
 class _Rival:
@@ -121,7 +121,7 @@ class _Rival:
         return states is None or spent * max(states / max(expanded, 1), 1) >= SHORT_SEARCH
 
     def take_turn(self, totals: Mapping[int, int]) -> None:
-        from pyspec.check.covering.attempts import CoveringAttempts
+        from pyspec.check.plan.covering_attempts import CoveringAttempts
 
         spent = _read_cpu() - self._cpu_of_others
         names = tuple(claim.name for claim in self._claims if claim not in self._need_graph)

@@ -18,6 +18,7 @@ from pyspec.check.covering.reduction import STRICT_LEMMA, Covering, may_miss_occ
 from pyspec.check.covering.same_values import compare_values
 from pyspec.check.evaluation_errors import diagnostic_of
 from pyspec.check.forgetting.full_runs import FullRuns
+from pyspec.check.forgetting.guessed_rules import MOST_GUESSING, GuessedRule, add_rules, guess_rules, keep_unrefuted
 from pyspec.check.forgetting.objections import ForgetObjections
 from pyspec.check.forgetting.rules import ForgetRules
 from pyspec.check.options import SearchOptions
@@ -28,7 +29,6 @@ from pyspec.check.plan.recheck import PLAIN_SECONDS, PLAIN_STATES
 from pyspec.check.renaming import try_action
 from pyspec.check.room import SearchedInstance
 from pyspec.check.shorten import shorten_to_error, shorten_to_goal, shortened
-from pyspec.check.sizing.rule_trials import MOST_GUESSING, GuessedRule, add_rules, guess_rules, keep_unrefuted
 from pyspec.check.widening import SPACIOUS, Widening
 from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.values import Value

@@ -13,9 +13,9 @@ from contextlib import suppress
 from functools import cache
 from random import Random
 
+from pyspec.check.forgetting.excuses import Excuse, Excuses, GuardQuestion
 from pyspec.check.forgetting.formulas import MessageFields
-from pyspec.check.sizing.excuses import Excuse, Excuses, GuardQuestion
-from pyspec.check.sizing.message_uses import MessageUse, MessageUses
+from pyspec.check.forgetting.message_uses import MessageUse, MessageUses
 from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.binders import list_bound, name_apart, spell_binders
