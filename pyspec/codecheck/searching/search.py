@@ -14,12 +14,14 @@ from typing import NamedTuple
 from pyspec.base.source import NOWHERE, Span
 from pyspec.codecheck.adapter import Adapter, prepare
 from pyspec.codecheck.faults import LEASE_FAULTS
+from pyspec.codecheck.injecting.director import Director
 from pyspec.codecheck.injecting.durability import Suspicions
 from pyspec.codecheck.injecting.handovers import LENGTH, Handovers
 from pyspec.codecheck.injecting.nemesis import Nemesis
 from pyspec.codecheck.injecting.rare_delays import RareDelays
 from pyspec.codecheck.injecting.service_faults import CommandFaults, LeaseExpiry, ServiceNemesis
 from pyspec.codecheck.injecting.single_faults import AFTERMATH, PRELUDE, LongFault, SingleFault
+from pyspec.codecheck.peers.lies import with_few_liars
 from pyspec.codecheck.recording.execution import IDLE_STEPS, LEAST_CUT, Run
 from pyspec.codecheck.recording.record import Failure
 from pyspec.codecheck.recording.requests import ActionCauses
@@ -28,6 +30,7 @@ from pyspec.codecheck.schedule import Event, Schedule
 from pyspec.codecheck.searching import determinism
 from pyspec.codecheck.searching.coverage import Corpus, Features, actions_taken, covered_lines, features
 from pyspec.codecheck.searching.finished import FinishedRun, execute_apart, execute_unread
+from pyspec.codecheck.searching.habits import plan_played_runs
 from pyspec.codecheck.searching.reach import Reach
 from pyspec.codecheck.searching.shrinking import decided
 from pyspec.codecheck.searching.strength import Sightings, Sought, find_sightings, select_sought
@@ -51,6 +54,8 @@ LENGTHS = (8, 12, 20, 30)  # of a run with mixed faults, in time scales. The fir
 #: A long run is judged each time that it has grown so many times, and each run is first judged so many times later than
 #: the one before. An early failure is then reported early, and all of this costs about one run.
 GROWTH = 8
+#: With `make_message`, so many runs with played nodes come before each of the others. The last number goes on.
+PLAYED = (4, *[24] * 2, *[12] * 12, 3)
 
 
 @dataclass(frozen=True)
@@ -94,6 +99,7 @@ class Trial:
     crashes: dict[Hashable, Event]  # that would test its suspicious sends
     sightings: dict[Sought, float] = field(default_factory=dict)
     demoted: Trial | None = None  # the same run with demotions that the test has not asked for, if that failed
+    played: Counter[tuple[str, str]] = field(default_factory=Counter)  # as in `RunRecord`
     failed_step: FailedStep | None = None
 
     @property
@@ -124,6 +130,7 @@ class Trial:
             tolerated=run.tolerated,
             reach=reach,
             crashes=run.crashes,
+            played=run.played,
             failed_step=failed_step,
         )
 
@@ -135,6 +142,9 @@ class Totals:
     runs: int = 0
     steps: int = 0
     changes: int = 0
+    played_runs: int = 0  # those with played nodes, which `runs` and the other totals leave out
+    played_steps: int = 0
+    played: Counter[tuple[str, str]] = field(default_factory=Counter)
     undecided: int = 0
     features: int = 0
     actions: set[str] = field(default_factory=set)
@@ -157,13 +167,21 @@ class Totals:
     @property
     def is_futile(self) -> bool:
         """Whether hardly any run is decided. The search can no longer pass, and each further run would take long."""
-        return self.undecided >= max(MOST_UNDECIDED, self.runs * 3 / 4)
+        return self.undecided >= max(MOST_UNDECIDED, (self.runs + self.played_runs) * 3 / 4)
 
     def add(self, trial: Trial) -> None:
         """Counts one run."""
-        self.runs += 1
-        self.steps += trial.steps
-        self.changes += trial.changes
+        is_played = trial.schedule.casting is not None
+        if is_played:
+            self.played_runs += 1
+            self.played_steps += trial.steps
+            self.played += trial.played
+            add_lines(self.reach.lines_run, trial.reach.lines_run)
+        else:
+            self.runs += 1
+            self.steps += trial.steps
+            self.changes += trial.changes
+            self.reach.add(trial.reach)
         self.actions |= trial.actions
         self.goals |= trial.goals
         self.tolerated += trial.tolerated
@@ -171,10 +189,9 @@ class Totals:
             known = self.tolerated_in.get(warning)
             if known is None or len(trial.schedule.events) < len(known.events):
                 self.tolerated_in[warning] = trial.schedule
-        self.reach.add(trial.reach)
         self.demoted = self.demoted or trial.demoted
         if trial.failure is None:
-            if self.liveliest is None or trial.changes > self.liveliest.changes:
+            if not is_played and (self.liveliest is None or trial.changes > self.liveliest.changes):
                 self.liveliest = trial
         elif trial.failure.kind != "unknown":
             self._add_failure(trial, trial.failure)
@@ -227,7 +244,7 @@ def _list_cuts(adapter: Adapter, plan: Plan) -> Iterator[int]:
 
     An assertion ends a run by itself. Without isolation, a run that begins again would meet what it has left.
     """
-    if adapter.checker is not None and adapter.isolate and not plan.is_aimed:
+    if adapter.checker is not None and adapter.isolate and not plan.is_aimed and plan.schedule.casting is None:
         steps = LEAST_CUT * GROWTH ** min(plan.number, CYCLE)
         while steps < IDLE_STEPS * adapter.steps:
             yield steps
@@ -244,6 +261,8 @@ def _execute(adapter: Adapter, plan: Plan, cut_after: float) -> tuple[Run, Calla
     )
     run.cut_after = cut_after
     run.deadline = plan.deadline
+    if plan.schedule.casting is not None:
+        return run, execute_unread(run, Director(run, plan.seed, plan.start).attach)
     if plan.single is None:
         mixed = ServiceNemesis if adapter.services else Nemesis
         nemesis = mixed(run, plan.seed, plan.start, plan.budget)
@@ -257,6 +276,8 @@ def _check_run(plan: Plan, run: Run, read: Callable[[], FinishedRun]) -> Trial:
     finished = read()
     add_lines(run.adapter.isolation.lines_run, finished.reach.lines_run)
     trial = Trial.of(finished.check(effort=EFFORT))
+    if trial.failure is not None and trial.schedule.casting is not None:
+        trial = _judge_with_few_liars(finished, trial, trial.failure)
     is_sampled = (plan.number < 2 or plan.number % REPEATED == 0) and not plan.is_aimed
     has_failed = trial.failure is not None and trial.failure.kind != "unknown"  # it is repeated before it is shrunk
     if is_sampled and not finished.is_cut and not has_failed:
@@ -264,6 +285,16 @@ def _check_run(plan: Plan, run: Run, read: Callable[[], FinishedRun]) -> Trial:
     if trial.has_trouble and trial.reach.effects["demotion"]:
         return _judge_without_demotions(run, trial)
     return replace(trial, sightings=find_sightings(finished, select_sought(plan.sought, plan.number)))
+
+
+def _judge_with_few_liars(run: FinishedRun, trial: Trial, failure: Failure) -> Trial:
+    assert run.adapter.stage is not None
+    failing = run.failing_schedule(failure)
+    fair = with_few_liars(failing, run.adapter.stage)
+    if fair == failing:
+        return trial
+    # Without the other lies, the timing differs a little.
+    return Trial.of(execute_apart(Run(run.adapter, replace(fair, until=fair.until + fair.timescale))))
 
 
 def _choose_watch(adapter: Adapter, plan: Plan, is_traced: bool) -> LineWatch | None:
@@ -311,7 +342,8 @@ def search(
     random, corpus, totals = Random(seed), Corpus(), Totals()
     pending: deque[tuple[Plan, Callable[[], Trial] | None]] = deque()
     adapter.isolation.lines_run.clear()
-    suspicions = Suspicions()
+    of_real, of_played = Suspicions(), Suspicions()
+    played = _plan_played(adapter, seed, timescales, deadline)
     numbers = itertools.count()
     turns = itertools.count()
     aimed_turns = itertools.count()
@@ -326,7 +358,8 @@ def search(
             if adapter.services:
                 plan = _aim_at_services(plan, adapter, aimed_turns)
             plan = replace(plan, sought=missing, deadline=deadline)
-            pending.append((plan, None))
+            before = PLAYED[min(plan.number, len(PLAYED) - 1)]
+            pending += [(one, None) for one in (*itertools.islice(played, before), plan)]
         for position, (plan, result) in enumerate(list(pending)[: ahead(totals)]):
             pending[position] = (plan, result or start(plan))
         plan, result = pending.popleft()
@@ -337,7 +370,8 @@ def search(
             add_lines(totals.reach.lines_run, trial.reach.lines_run)
             trial = Trial.of(decided(execute_apart(Run(adapter, trial.schedule)), trial.failure, deadline))
         totals.add(trial)
-        if trial.failure is None:
+        suspicions = of_real if trial.schedule.casting is None else of_played
+        if trial.failure is None and trial.schedule.casting is None:
             corpus.add(trial.schedule, trial.features, plan.start)
             corpus.add(trial.schedule, trial.lines, plan.start, weight=TRACED)
             corpus.add_sightings(trial.schedule, trial.sightings, plan.start)
@@ -353,6 +387,12 @@ def search(
                 aimed = Plan(plan.number, schedule, prefix.until, plan.seed, budget=0, is_aimed=True)
                 aimed = replace(aimed, sought=totals.sightings.list_missing(adapter), deadline=deadline)
                 pending.appendleft((aimed, None))
+
+
+def _plan_played(adapter: Adapter, seed: int, timescales: Sequence[float], deadline: float) -> Iterator[Plan]:
+    """Their numbers begin after those of the runs that are watched closely, which the other kind is for."""
+    for number, schedule in enumerate(plan_played_runs(adapter, seed, timescales) if adapter.stage else (), TRACED + 2):
+        yield Plan(number, schedule, 0.0, schedule.seed, deadline=deadline)
 
 
 def _can_hand_over(adapter: Adapter) -> bool:
