@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -12,20 +12,16 @@ from typing import NamedTuple
 from pyspec.base.deadline import OutOfTime, time_limit
 from pyspec.base.diagnostics import SpecError
 from pyspec.base.interrupts import ending_at_interrupt
-from pyspec.base.source import NOWHERE
 from pyspec.base.words import count, plural
 from pyspec.check.claims import claims_of
 from pyspec.check.driver import EngineChoice
+from pyspec.check.forgetting.guessed_rules import MOST_GUESSING, GuessedRule, add_rules, guess_rules, keep_unrefuted
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan.forgetting import ForgettingSearch, name_obstacle
 from pyspec.check.room import SearchedInstance
 from pyspec.check.sizing.coverage import DEFAULT_SECONDS, LEAST_SECONDS, NATIVE_STATES, PYTHON_STATES, SHARE
-from pyspec.check.sizing.rule_guesses import RuleGuesser
 from pyspec.lang import core
-from pyspec.lang.core import types as ty
-from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import variables_read
-from pyspec.lang.queries.phrases import load_vocabulary, phrase
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import SAFETY, CheckResult
 from pyspec.model.traces.sample import LEVELS
@@ -38,8 +34,6 @@ LEAST_STATES = 2_000
 MANY_STATES = 1_000_000
 #: Checking the rules takes time in each state, so a smaller gain is none.
 LEAST_GAIN = 1.5
-#: Seconds. Guessing takes less than one, unless the steps are costly.
-MOST_GUESSING = 8.0
 
 
 class ProposedRules(NamedTuple):
@@ -48,11 +42,6 @@ class ProposedRules(NamedTuple):
     lines: tuple[str, ...]
     skipped: tuple[str, ...]
     gain: str
-
-
-class _GuessedRule(NamedTuple):
-    line: str
-    setting: core.Setting
 
 
 def allot_to_rules(searched: float, max_seconds: float | None) -> float:
@@ -113,40 +102,21 @@ class _RuleTrials:
         )
 
     def propose(self, path: str) -> ProposedRules | None:
-        guesses = dict(self._guess(path))
+        if self._result.sample is None:
+            return None
+        guesses = dict(guess_rules(self._instance, path, self._result.sample, self._seconds_to_guess))
         observed = variables_read(tuple(c for c in self._claims if c.kind not in core.LIVENESS), self._functions)
         unobserved = {pool: rules for pool, rules in guesses.items() if pool not in observed}
         return self._try(unobserved) or (self._try(guesses) if len(guesses) > len(unobserved) else None)
 
-    def _guess(self, path: str) -> Iterator[tuple[str, list[_GuessedRule]]]:
-        """The guesses for each variable, read from their texts, so that what is printed is what was tried."""
-        limited = variables_read(self._instance.limits, self._functions)
-        messages = [info for info in self._instance.spec.messages if info.network == "set" and info.var not in limited]
-        if not messages or self._result.sample is None:
-            return
-        guesser = RuleGuesser(self._instance, self._result.sample, self._seconds_to_guess)
-        vocabulary = load_vocabulary(path)
-        records = {info.var: info.type for info in vocabulary.spec.messages}
-        for info in (info for info in messages if info.var in records):
-            record = records[info.var]
-            rules = []
-            for text in guesser.guess(info):
-                with suppress(SpecError):  # not every generated expression can be written
-                    cond = phrase(text, NOWHERE, vocabulary, {guesser.name: record}, want=BOOL)
-                    rule = core.Quant(BOOL, "exists", guesser.name, core.SetLit(ty.Set(record), ()), cond)
-                    line = f"forget {guesser.name} in network.{record.name}: {text}"
-                    rules.append(_GuessedRule(line, core.Setting("forget", value=rule)))
-            if rules:
-                yield info.var, rules
-
-    def _try(self, guesses: dict[str, list[_GuessedRule]]) -> ProposedRules | None:
+    def _try(self, guesses: dict[str, list[GuessedRule]]) -> ProposedRules | None:
         """Searches with the first guess for each variable, and goes on to the next where one fails."""
         while guesses:
             claims = [claim for claim in self._claims if not self._needs_messages(claim, guesses)]
             if not any(claim.kind in SAFETY for claim in claims):
                 return None
             tried = [rules[0] for rules in guesses.values()]
-            ruled = self._add_rules(tried)
+            ruled = add_rules(self._instance, tried)
             options = replace(self._options, only=tuple(claim.name for claim in claims))
             search = ForgettingSearch(ruled, options, self._search, explains=False)
             reduced = search(ruled, options.deduct(time.monotonic() - self._began)).result
@@ -154,10 +124,7 @@ class _RuleTrials:
                 skipped = (c.name for c in self._claims if c not in claims or c.name in search.objections.apart)
                 gain = self._describe_gain(reduced, options)
                 return ProposedRules(tuple(rule.line for rule in tried), tuple(skipped), gain) if gain else None
-            left = (
-                rules[1:] if at in search.objections.dropped else rules for at, rules in enumerate(guesses.values())
-            )
-            guesses = {pool: rules for pool, rules in zip(guesses, left, strict=True) if rules}
+            guesses = keep_unrefuted(guesses, search.objections.dropped)
         return None
 
     def _search(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
@@ -167,12 +134,6 @@ class _RuleTrials:
 
     def _needs_messages(self, claim: core.Property, pools: Collection[str]) -> bool:
         return claim.kind in core.LIVENESS or not variables_read(claim, self._functions).isdisjoint(pools)
-
-    def _add_rules(self, rules: Sequence[_GuessedRule]) -> Instance:
-        recipe = self._instance.recipe
-        assert recipe is not None
-        settings = (*recipe.model.settings, *(rule.setting for rule in rules))
-        return replace(recipe, model=replace(recipe.model, settings=settings)).make()
 
     def _describe_gain(self, reduced: CheckResult, options: SearchOptions) -> str:
         """Empty if there is too little."""
