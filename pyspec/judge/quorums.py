@@ -49,18 +49,22 @@ class QuorumAudit:
         heard = known | {pool: known[pool] | earlier[pool] for pool in self._pools}
         return self._does_same(heard, (step.action.name, step.args), step, view) or self._has_rival(heard, step, view)
 
-    def find_known_state(self, node: str, step: ChangingStep, view: Any) -> Variables | None:
-        """The state before a step with only the messages that have reached its node, if the step needs another."""
+    def find_known_state(self, node: str, step: ChangingStep, view: Any, end: Variables) -> Variables | None:
+        """The state before a step with only the messages that have reached its node, if the step needs another.
+
+        `end` is the state after the event. No view shows the order of its steps, so a node that votes and decides in
+        one event may count that vote, even if the proposal has the decision first.
+        """
         if not self._pools or step.action.name not in self._rules.readers:
             return None
         known = dict(step.before)
         for pool in self._pools:
             # What has arrived stays so, and need not be looked up again.
             arrived = self._arrived[node, pool]
-            others = step.before[pool] - arrived
-            arrived.update(sent for sent in others if self._traffic.has_arrived(sent, self._rules.nodes[node]))
+            others, later = step.before[pool] - arrived, end[pool] - step.after[pool]
+            arrived.update(sent for sent in others | later if self._traffic.has_arrived(sent, self._rules.nodes[node]))
             if missing := others - arrived - {step.received}:
-                known[pool] -= missing
+                known[pool] = (known[pool] - missing) | (later & arrived)
         if all(known[pool] is step.before[pool] for pool in self._pools):
             return None
         return None if self._does_same(known, (step.action.name, step.args), step, view) else known

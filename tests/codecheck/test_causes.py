@@ -8,6 +8,7 @@ import pyspec
 from pyspec.codecheck.recording.execution import Run
 from pyspec.codecheck.schedule import Event
 from pyspec.codecheck.searching.search import Totals, prepared
+from tests.codecheck.conftest import checked
 from tests.codecheck.voting import ManyBoxes, OneBox, Voter, adapt, make_schedule, read_reason, replay
 
 #: n3 hears only n1, whose vote it gets after n2 has voted.
@@ -250,3 +251,52 @@ def test_no_sender_is_blamed_for_the_step_of_a_timer():
     result = replay(adapt(OneBox, {"program": LearnsAtTimer}), "n1")
     assert result.verdict == "failed"
     assert "sender" not in read_reason(result)
+
+
+OWN_VOTE = """protocol own_vote
+message Ready from Node
+role Node:
+    done, ready: bool = false
+    action finish:
+        when not done and count(n in Node where Ready(from = n) in network) >= 3
+        done = true
+    action join:
+        when not ready and count(n in Node where Ready(from = n) in network) >= 2
+        ready = true
+        send Ready
+    action begin:
+        when not ready
+        ready = true
+        send Ready
+"""
+
+
+def test_a_quorum_may_count_the_message_that_its_node_sends_in_the_same_event(tmp_path):
+    def start(self, me):
+        node = {"done": False, "ready": False, "heard": set()}
+
+        def announce():
+            node["ready"] = True
+            node["heard"].add(me.name)
+            for peer in me.peers:
+                me.send(peer, "ready")
+
+        def hear(sender, _):
+            node["heard"].add(sender)
+            if len(node["heard"]) >= 2 and not node["ready"]:
+                announce()
+            node["done"] = len(node["heard"]) >= 3
+
+        me.on_message = hear
+        me.every(1, lambda: me.name == "n4" or node["ready"] or announce())
+        return node
+
+    members = {
+        "start": start,
+        "view": lambda self, node: {"done": node["done"], "ready": node["ready"]},
+        "view_message": lambda self, sender, receiver, data: {"_": "Ready"},
+    }
+    (tmp_path / "own_vote.pspec").write_text(OWN_VOTE)
+    settings = {"nodes": 4, "then": ["join", "finish"], "faults": ["delay"], "timescale": 1}
+    cls = pyspec.implements(tmp_path / "own_vote.pspec", **settings)(type("OwnVote", (), members))
+    assert checked(cls, 4).counterexample is None
