@@ -124,9 +124,8 @@ def sum_up_so_far(adapter: Adapter, totals: Totals, timescales: tuple[float, ...
             failure.kind, *where, failure.reason, schedule, len(schedule.events), in_finish=failure.in_finish
         )
     verdict: CodeVerdict = "failed" if found else "unknown"
-    return Findings(
-        verdict, adapter.spec, totals.runs, totals.steps, totals.undecided, timescales, counterexample=found
-    )
+    amounts = (totals.runs, totals.steps, totals.undecided)
+    return Findings(verdict, adapter.spec, *amounts, timescales, counterexample=found, played_runs=totals.played_runs)
 
 
 def counterexample(run: RunRecord, failure: Failure, original_events: int) -> Counterexample:

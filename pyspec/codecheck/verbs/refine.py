@@ -115,7 +115,8 @@ class _Report:
         elif findings.verdict == "failed" and not had_failed:
             self.clear_progress()
             problem = AdapterCheck(name, self._job.file, self._job.seed, findings).problem
-            self._notices.error(plain(f"{name}: run {findings.runs} failed, and will be shrunk: {problem}"))
+            number = findings.runs + findings.played_runs
+            self._notices.error(plain(f"{name}: run {number} failed, and will be shrunk: {problem}"))
         elif self._line is not None:
             self._line.show(f"{name}: {activity}")
 
@@ -168,7 +169,7 @@ def _carry_out(job: Job, report: _Report) -> None:
     except AbortedRun as aborted:
         raise _add_replay(job, aborted) from None
     except ChildDied as death:
-        if report.unfinished is not None and report.unfinished.findings.runs:
+        if report.unfinished is not None and report.unfinished.findings.timescales:
             report.stop("the death of its process")
         raise error("E0876", describe_death(death), Span(job.file)) from None
     except KeyboardInterrupt:
