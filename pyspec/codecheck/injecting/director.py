@@ -27,6 +27,9 @@ EVENTS = (60, 120, 250)  # after so many, it ends
 PATIENCE = 100  # or after so many in which the real node has at most timed out
 #: The time from one turn to the next, in time scales. It grows while there is nothing to do.
 GAPS, LONGEST_GAP = (0.001, 0.002, 0.005, 0.02), 0.25
+LED_RUNS = 0.35  # of those without liars: the played nodes time out, and the real one hardly ever
+PLAIN_RUNS, RARE = 0.75, 0.02  # in these the played nodes hardly take optional steps; and the chance that they do
+IDLE = 4  # in such a run, one of them times out when that time has grown so many times
 MOST_TRIED, MOST_RESULTS = 40, 8  # arguments of one action, and results among which one is drawn
 OFTEN = 10  # after so many uses, an action that needs no message is tried less and less
 MOST_DROPPED = 3  # messages of a type for which `make_message` has returned None, and never anything else
@@ -56,6 +59,7 @@ class Director:
         self._progressed_at = len(run.schedule.events)
         self._uses: Counter[str] = Counter()  # of the actions that need no message
         self._followed = 0  # steps of the real node
+        self._is_led = False
         self._disturbed_at = -1  # how many of those it had taken at the last disturbance
 
     def attach(self) -> None:
@@ -89,7 +93,18 @@ class Director:
             else None
         )
         self._silence = random.choice((0, 0, 0.01, 0.03))
+        if not types and stage.disturbing and random.random() < LED_RUNS:
+            self._let_others_lead()
         run.sim.at(self._start + self._gap, partial(self._turn, self._gap))
+
+    def _let_others_lead(self) -> None:
+        """Left alone, the real node times out first and leads. Here too little time passes for that."""
+        self._is_led = True
+        self._gap = self._scale * min(GAPS) / 2
+        self._herding = self._silence = 0
+        self._blocked = None
+        self._calling /= 5
+        self._most_events = len(self._run.schedule.events) + max(EVENTS)
 
     def _draw_network(self) -> None:
         """A stream neither repeats nor reorders, and a program may rely on that unless `faults=` names these."""
@@ -106,6 +121,7 @@ class Director:
         unrest = random.choice((0.0, 0.01, 0.03, 0.1))
         self._first_unrest = random.choice((unrest, 0.2))
         self._rates: dict[str, float] = {}
+        self._is_plain = random.random() < PLAIN_RUNS
         steps = [(actor, rule) for actor in self._played for rule in stage.rules[actor]]
         for rule in {rule.action.name: rule for _, rule in steps}.values():
             action = rule.action
@@ -113,6 +129,8 @@ class Director:
                 self._rates[action.name] = random.choice((0, 0, 0.01)) * (self._may_crash or not is_crash(action))
             elif action.name in stage.disturbing:
                 self._rates[action.name] = unrest
+            elif self._is_plain and action.name in stage.optional and rule.writes and action.kind == "action":
+                self._rates[action.name] = RARE
             elif action.kind == "action":
                 # The many variants of an action that only sends would crowd out all else.
                 is_chatty = not rule.writes and len(action.params) > 1
@@ -129,7 +147,8 @@ class Director:
             run.sim.stop()
             return
         self._follow_real_node()
-        gap = self._gap if self._move() else min(gap * 1.3, LONGEST_GAP * self._scale)
+        has_moved = self._move() or (self._is_led and gap > self._gap * IDLE and self._stir())
+        gap = self._gap if has_moved else min(gap * 1.3, LONGEST_GAP * self._scale)
         is_silent = not self._planned and self._random.random() < self._silence  # so that the real node times out
         run.sim.at(run.sim.now + (2 * self._scale if is_silent else gap), partial(self._turn, gap))
 
@@ -261,7 +280,10 @@ class Director:
     def _try_handlers(self, actor: str, letter: Letter) -> bool:
         if not (handlings := list(self._list_handlings(actor, letter.message))):
             return False
-        rule, results = self._random.choice(handlings)
+        usual = [(rule, results) for rule, results in handlings if rule.action.name not in self._stage.optional]
+        if self._is_plain and not usual:
+            return False
+        rule, results = self._random.choice(usual if self._is_plain else handlings)
         described = self._world.known[letter.message]
         return self._add("play", actor, rule.action.name, described, self._random.randrange(len(results)))
 
@@ -359,6 +381,18 @@ class Director:
                 return True
             self._disabled[actor, rule] = read
         return False
+
+    def _stir(self) -> bool:
+        """Takes any step that is left, and a timeout only if there is no other."""
+        stage = self._stage
+        steps = [
+            (actor, rule)
+            for actor, rule in self._random.sample(self._actions, len(self._actions))
+            if rule.action.name in stage.disturbing or self._rates[rule.action.name] > RARE
+        ]
+        steps.sort(key=lambda step: step[1].action.name in stage.disturbing)
+        most = 2 * self._timeouts.total() + 2  # a request is always possible, and there would be no further timeout
+        return any(self._try(actor, rule) for actor, rule in steps if self._uses[rule.action.name] < most)
 
     def _is_ahead(self, actor: str) -> bool:
         """Played nodes that leave the real one far behind test little, so they mostly wait for it."""

@@ -34,6 +34,12 @@ class Outcome(NamedTuple):
     sent: tuple[Rec, ...]
 
 
+def _has_switch(action: core.Action) -> bool:
+    guards = (statement.cond for statement in action.body if isinstance(statement, core.When))
+    firsts = (guard.args[0] if isinstance(guard, core.Op) and guard.op == "and" else guard for guard in guards)
+    return any(isinstance(first, core.Const) for first in firsts)
+
+
 class Stage:
     """What all runs of one adapter share. `roles` has the role of each node, and `liars` how many of a role lie.
 
@@ -84,6 +90,8 @@ class Stage:
         self.answers = {name for name, info in self.messages.items() if info.var in answered}
         #: The variables that only a crash decreases.
         self.growing = never_decreasing(self.spec, [action for action in self.spec.actions if not is_crash(action)])
+        #: The steps that a Boolean constant turns on. They are mostly rare ways, which real nodes seldom take.
+        self.optional = {action.name for action in spec.actions if _has_switch(action)}
         self.disturbing = {rule.action.name for rule in every if self._is_disturbing(rule)}
 
     def _refuse_unplayable(self, spec: core.Spec) -> None:

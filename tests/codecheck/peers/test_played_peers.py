@@ -3,7 +3,7 @@
 import asyncio
 import json
 from dataclasses import replace
-from itertools import islice
+from itertools import islice, takewhile
 from pathlib import Path
 
 import pytest
@@ -155,9 +155,12 @@ def test_the_method_needs_its_inverse():
 
 @pytest.mark.parametrize("name", TRANSPORTS)
 def test_replies_reach_their_calls(name):
-    runs = list(play(getattr(rpc_raft, name), 8))
-    assert [run.failure for run in runs if run.failure] == []
-    assert "advance_commit" in {action for run in runs for _, action in run.played_steps}
+    """The real node both leads and follows within a few runs."""
+    missing = {"advance_commit", "on_Append"}
+    for run in takewhile(lambda _: missing, play(getattr(rpc_raft, name), 24)):
+        assert run.failure is None
+        missing -= {action for _, action in run.played_steps}
+    assert not missing
 
 
 @pytest.mark.slow
