@@ -44,6 +44,7 @@ def probe(adapter: Adapter, form: int = FORM) -> tuple[tuple[float, ...], Trial 
     scale is given, a short one takes its place, which shows what the program imports.
     """
     probed = adapter.isolation.call(partial(_measure, adapter, form))
+    adapter.isolation.longest_timescale = max(probed.timescales)
     adapter.isolation.first_changes = probed.changed_variables
     if probed.has_only_processes:  # they keep their state apart, and starting new ones for each run would be slow
         adapter.isolation.forks = False

@@ -70,6 +70,23 @@ def test_an_assertion_that_the_program_turns_into_an_exit_fails_the_run():
     assert found.reason[-1].endswith("in tick: assert len(log) < 2")
 
 
+def test_finish_waits_for_the_slower_of_two_time_scales():
+    def start(self, me):
+        node = {"quick": 0, "gossiped": 0}
+        me.every(0.01, lambda: node.update(quick=min(3, node["quick"] + 1)))
+        me.every(1, lambda: me.send(me.peers[0], "news"))
+        me.on_message = lambda *_: node.update(gossiped=1)
+        return node
+
+    def finish(self, nodes):
+        assert all(node["gossiped"] for node in nodes.values())
+
+    members = {"start": start, "view": lambda self, node: node, "finish": finish}
+    result = checked(plain(members, nodes=2, timescale=None), runs=1)
+    assert len(result.timescales) == 2
+    assert result.verdict == "passed"
+
+
 class Corrupt(Exception):
     pass
 

@@ -44,14 +44,15 @@ def adapt(tmp_path, monkeypatch):
             path = tmp_path / (edit.file or f"{program}.py")
             assert path.read_text().count(edit.old) == 1, edit.old
             path.write_text(path.read_text().replace(edit.old, edit.new))
-        spec, settings = read_page(program)
         implements = pyspec.implements
 
         def implements_as_on_page(_, **own):
+            spec, settings = read_page(program)
             return implements(spec, **settings | {name: own[name] for name in own.keys() & {"Request"}})
 
-        monkeypatch.setattr(pyspec, "implements", implements_as_on_page)
-        monkeypatch.setattr(pyspec, "asks_for", lambda *_: None)  # no page asks for `client_only`
+        if program in PAGES:  # the other examples have the settings of their pages, or stricter ones
+            monkeypatch.setattr(pyspec, "implements", implements_as_on_page)
+            monkeypatch.setattr(pyspec, "asks_for", lambda *_: None)  # these pages do not ask for `client_only`
         monkeypatch.syspath_prepend(tmp_path)
         names = vars(importlib.import_module(f"test_{program}"))
         return next(value for name, value in names.items() if name.startswith("Test"))

@@ -203,4 +203,70 @@ VARIANTS = {
             Edit("self.save(accepted=epoch, silence=0)", "self.save(accepted=epoch, silence=0, commit=0)")
         ],
     },
+    "redlock_node": {
+        **OF_ANY_PEER,
+        "waits_for_all": [Edit("2 * len(self.granted) > len(MASTERS)", "len(self.granted) == len(MASTERS)")],
+        "unlocks_only_where_granted": [Edit('self.send(MASTERS, "delete"', 'self.send(sorted(self.granted), "delete"')],
+    },
+    "xdcr_cluster": {
+        **OF_ANY_PEER,
+        "sends_one_document": [
+            Edit(
+                "documents=self.documents)",
+                "documents=dict(sorted(self.documents.items())[random.randrange(2) :][:1]))",
+            )
+        ],
+        "passes_changes_on": [
+            Edit(
+                "                self.documents[name] = document\n",
+                "                self.documents[name] = document\n"
+                "                self.save()\n                self.tick()\n",
+            )
+        ],
+    },
+    "dotted_store": {
+        **OF_ANY_PEER,
+        "sends_only_on_a_timer": [
+            Edit('        self.send(self.others, "state", key=key, siblings=self.siblings[key])\n', "")
+        ],
+        "repairs_the_sender": [
+            Edit(
+                "        self.merge(key, siblings)\n",
+                "        self.merge(key, siblings)\n        if self.siblings[key] != siblings:\n"
+                '            self.send([sender], "state", key=key, siblings=self.siblings[key])\n',
+            )
+        ],
+    },
+    "state_set": {
+        **OF_ANY_PEER,
+        "sends_at_once": [Edit("self.seen[self.name]]]])\n", "self.seen[self.name]]]])\n        self.tick()\n")],
+        "gossips_around_a_ring": [
+            Edit("self.send(self.others,", "self.send([self.everyone[self.everyone.index(self.name) - 1]],")
+        ],
+    },
+    "galera_node": {
+        **OF_ANY_PEER,
+        "certifies_from_its_snapshot": [Edit("seen=self.applied", "seen=snapshot")],
+        "repeats_one_at_a_time": [Edit("self.order[applied:]", "self.order[applied : applied + 1]")],
+    },
+    "binlog_server": {
+        **OF_ANY_PEER,
+        "acknowledges_on_a_timer": [Edit('            self.send([sender], "ack", position=len(self.log))\n', "")],
+        "applies_at_once": [
+            Edit(
+                "self.log, event])\n            self.send([sender]",
+                "self.log, event], committed=len(self.log) + 1)\n            self.send([sender]",
+            )
+        ],
+    },
+    "replica_set_member": {
+        **OF_ANY_PEER,
+        "waits_for_all": [WAITS_FOR_ALL],
+        "pulls_only_from_the_primary": [
+            Edit(
+                'if self.mode == "secondary" and optime > self.optime():\n            self.send',
+                'if mode == "primary" and optime > self.optime():\n            self.send',
+            )
+        ],
+    },
 }

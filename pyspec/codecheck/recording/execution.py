@@ -373,6 +373,9 @@ class Run(RunRecord):
         if self.schedule.form >= 4 and began + longest > settled:
             # Retries that double their delay can wait for as long again as the fault has lasted.
             periods[1] = (100, settled + lease + 2 * longest)
+        if self.schedule.form >= 6:
+            # The program's slow timers, such as those of gossip, need their turn in a run at the scale of quick ones.
+            periods[1] = (100, max(periods[1][1], began + SETTLING * self.adapter.isolation.longest_timescale))
         for factor, end in periods:
             self._step_limit += factor * self.adapter.steps
             self._advance(end)
