@@ -159,7 +159,7 @@ def test_replies_reach_their_calls(name):
     missing = {"advance_commit", "on_Append"}
     for run in takewhile(lambda _: missing, play(getattr(rpc_raft, name), 24)):
         assert run.failure is None
-        missing -= {action for _, action in run.played_steps}
+        missing.difference_update(action for _, action in run.played_steps)
     assert not missing
 
 
