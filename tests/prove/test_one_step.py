@@ -173,6 +173,13 @@ def test_a_remainder_by_a_constant_without_a_value(claim, verdict):
     assert engine.prove(load_text(text), (), engine.Options(threads=1, use_cache=False)).verdict == verdict
 
 
+def test_a_variable_cannot_be_taken_for_the_remainder():
+    text = "protocol p\nconst N: int = 2\nassume some: N > 0\nvar x: int = 0\n"
+    text += "var remainder: map[0..3, map[0..3, int]] = {i: {j: 99 for j in 0..3} for i in 0..3}\n"
+    text += "action a: x = remainder[1][1] + 3 % N\ninvariant small: x < 50\nmodel ci\n"
+    assert engine.prove(load_text(text), (), engine.Options(threads=1, use_cache=False)).verdict == "refuted"
+
+
 @pytest.mark.parametrize(("guard", "verdict"), [("k > n.top()", "proved"), ("k >= 0", "refuted")])
 def test_a_maximum_in_a_function_follows_the_state(guard, verdict):
     text = "protocol tops\nrole Node:\n    seen: set[0..5] = {0}\n    last: 0..5 = 0\n    def top() -> int: max(seen)\n"

@@ -139,6 +139,8 @@ def prove(
     asked = replace(asked, no_search=not search, no_refinement=not refinement, no_cache=not cache)
     asked = replace(asked, export=None if export is None else str(export), recheck=recheck, only=as_names(only))
     asked = replace(asked, step=" ".join((step or "").split()))
+    if step is not None and not asked.step:
+        raise UsageError("--step needs the name of an obligation or a claim")
     _refuse_conflicts(asked, suggest, explain)
     task = attempt_step if asked.step else _explain if explain else _suggest if suggest else _prove
     make: Make = partial(_within_limit, task, asked)
