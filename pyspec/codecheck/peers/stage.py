@@ -104,10 +104,10 @@ class Stage:
         for rule in (rule for node in self.roles for rule in self.rules[node] if rule.action.kind != "fault"):
             for name in sorted(rule.access.reads & unknown):
                 message = f"no node can be judged alone: {rule.action.name} reads {name}"
-                raise error("E0888", message, rule.action.span, hint)
+                raise error("E0879", message, rule.action.span, hint)
         for obstacle in self.obstacles:
             if obstacle.kind == "writes":
-                raise error("E0888", f"no node can be judged alone: {obstacle.describe()}", obstacle.span, hint)
+                raise error("E0879", f"no node can be judged alone: {obstacle.describe()}", obstacle.span, hint)
 
     def list_awaited(self, rules: Iterable[Rule]) -> set[str]:
         """Returns the types of message that some actions read."""

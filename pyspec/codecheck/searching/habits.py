@@ -55,7 +55,7 @@ def _look(adapter: Adapter, timescale: float) -> list[Casting]:
     key = repr(keys[0]) if adapter.has_keys and keys else None
     if adapter.has_keys and key is None:
         raise error(
-            "E0888", "the played nodes need a key, but the program showed none", adapter.place_of("view_by_key")
+            "E0879", "the played nodes need a key, but the program showed none", adapter.place_of("view_by_key")
         )
     castings = []
     for node in adapter.nodes:
