@@ -42,7 +42,7 @@ class Node(Peer):
         if bal == self.ballots.get(slot) and self.wishes and not self.proposals[slot]:
             self.promises[slot][sender] = (voted, value)
             if self.is_majority(self.promises[slot]):
-                votes = [vote for vote in self.promises[slot].values() if vote[0]]
+                votes = [vote for vote in self.promises[slot].values() if vote[0] is not None]
                 self.proposals[slot] = max(votes)[1] if votes else self.wishes[0]
                 self.send(self.everyone, "accept", slot=slot, bal=bal, value=self.proposals[slot])
 

@@ -32,7 +32,7 @@ class Node(Peer):
         if bal == self.ballot and not self.proposal:
             self.promises[sender] = (voted, value)
             if self.is_majority(self.promises):
-                votes = [vote for vote in self.promises.values() if vote[0]]
+                votes = [vote for vote in self.promises.values() if vote[0] is not None]
                 self.proposal = max(votes)[1] if votes else self.wish
                 self.send(self.everyone, "accept", bal=bal, value=self.proposal)
 
