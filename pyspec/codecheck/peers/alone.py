@@ -207,24 +207,28 @@ class AloneJudge:
         return list(merged.values())
 
     def _explore(self, starts: Sequence[Candidate], moment: Moment, most_detours: int) -> Iterator[Candidate]:
-        """Yields the states that fit a moment, the nearest first. A detour changes the view, and comes no closer."""
+        """Yields the states that fit a moment, the nearest first.
+
+        A detour changes the view, comes no closer to it, and brings no variable closer than it has been on that path.
+        """
         numbers = count()
-        queue: list[tuple[int, int, int, Candidate, list[int], tuple[WireMessage, ...]]] = []
+        queue: list[tuple[int, int, int, Candidate, list[int], list[int], tuple[WireMessage, ...]]] = []
         least_detours: dict[object, int] = {}
         growing = [shown.variable in self.stage.growing and not moment.has_crashed for shown in moment.view]
         most_detours += 2 * moment.has_crashed
 
-        def add(one: Candidate, apart: list[int], owed: Iterable[WireMessage], detours: int) -> None:
+        def add(one: Candidate, apart: list[int], least: list[int], owed: Iterable[WireMessage], detours: int) -> None:
             unsent = tuple(message for message in owed if not find_among(message, one.said))
             key = (one.own, one.used, one.said, len(unsent))
             if detours < least_detours.get(key, most_detours + 1):
                 least_detours[key] = detours
-                heapq.heappush(queue, (sum(apart), detours, next(numbers), one, apart, unsent))
+                heapq.heappush(queue, (sum(apart), detours, next(numbers), one, apart, least, unsent))
 
         for start in starts:
-            add(start, self.measure(start, moment), moment.owed, 0)
+            apart = self.measure(start, moment)
+            add(start, apart, apart, moment.owed, 0)
         while queue:
-            far, detours, _, candidate, apart, owed = heapq.heappop(queue)
+            far, detours, _, candidate, apart, least, owed = heapq.heappop(queue)
             owed = tuple(message for message in owed if not self._say_silently(candidate, moment, message))
             if not far and not owed:
                 yield candidate
@@ -232,13 +236,13 @@ class AloneJudge:
             for after in self._list_successors(candidate, moment):
                 now = self.measure(after, moment)
                 changes = zip(moment.view, values, self.read_shown(after, moment), apart, now, growing, strict=True)
-                is_shown = is_past = has_gained = False
+                is_shown = is_past = False
                 for shown, old, new, was, has, grows in changes:
                     is_shown |= was != has or (shown.exact and old is not new and old != new)
                     is_past |= grows and has > 0 and exceeds(new, shown.pattern)
-                    has_gained |= grows and has < was
                 if not is_past and not (is_shown and after.rule and after.rule.action.name in (moment.barred or ())):
-                    add(after, now, owed, detours + (is_shown and sum(now) >= far and not has_gained))
+                    closest = list(map(min, now, least))
+                    add(after, now, closest, owed, detours + (is_shown and sum(now) >= far and closest == least))
 
     # ------------------------------------------------------------------------------------------------- steps
 

@@ -43,3 +43,10 @@ def test_the_signed_example_passes_among_liars(load, runs):
 )
 def test_a_missing_defence_is_found(load, program, bug):
     assert checked(load(program, bug), 60).counterexample.kind == "rejected"
+
+
+@pytest.mark.slow
+def test_a_buffer_that_is_emptied_at_once_may_add_and_remove_an_element_many_times(load):
+    """In the third run a late message releases 13 others."""
+    result = checked(load("operation_set"), 3, seed=1)
+    assert result.verdict == "passed", result.counterexample
