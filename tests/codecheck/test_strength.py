@@ -104,4 +104,4 @@ def test_a_flaw_in_a_step_that_nobody_attempts_is_not_called_exposed(tmp_path, b
 
 def test_the_lines_of_a_pass_fit_the_screen():
     result = checked(orders(MAPPED, faults={"unreliable_send": True}, steps=100), 8)
-    assert max(map(len, AdapterCheck("Orders", "mine.py", 0, result).lines())) <= 120
+    assert max(map(len, "\n".join(AdapterCheck("Orders", "mine.py", 0, result).lines()).splitlines())) <= 120

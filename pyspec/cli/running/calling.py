@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from pyspec.cli.running.options import VERBOSE
 from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.text import Line, OnLine
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 def terminal() -> OnLine:
     """A function that prints each line on standard output, or on standard error if it is an error."""
+    is_short = click.get_current_context().meta.get(VERBOSE) is False  # a command without the option prints all
 
     @cache
     def load_console(stderr: bool) -> Console:
@@ -40,7 +42,11 @@ def terminal() -> OnLine:
         else:
             load_console(line.is_error).print(line)
 
-    return show
+    def show_briefly(line: Line) -> None:
+        for one in [line] if line.brief is None else line.brief:
+            show(one)
+
+    return show_briefly if is_short else show
 
 
 def _is_shown_as_is(row: str) -> bool:

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 else:
     OptionType = click.ParamType  # generic only since click 8.4
 
+VERBOSE = "pyspec.verbose"  # the key of `--verbose` in click's `meta`
 LIBRARY_HELP = "For SPEC.tla: a folder with other modules. Repeatable; $TLA_PATH is searched too."
 UNITS = {
     "": 1,
@@ -183,5 +184,13 @@ def hunt_option() -> Decorate:
 
 
 def output_options() -> Decorate:
-    """--json."""
-    return click.option("--json", "as_json", is_flag=True, help="Print only one JSON object on standard output.")
+    """--verbose and --json."""
+
+    def keep(context: click.Context, parameter: click.Parameter, value: bool) -> None:
+        context.meta[VERBOSE] = value
+
+    verbose_help = "List all that was checked, assumed and skipped. A short report only counts some of it."
+    return _options(
+        click.option("--verbose", is_flag=True, expose_value=False, callback=keep, help=verbose_help),
+        click.option("--json", "as_json", is_flag=True, help="Print only one JSON object on standard output."),
+    )

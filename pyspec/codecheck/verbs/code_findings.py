@@ -17,7 +17,7 @@ from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Transcript, plain, wrap
+from pyspec.run.reports.text import Line, Transcript, abridge, plain, wrap
 
 MOST_EVENTS = 40
 
@@ -104,9 +104,9 @@ class AdapterCheck:
         kinds += [f"{plural(result.played_runs, 'run')} with played peers"] * bool(result.played_runs)
         yield Line(f"{self.name} {against}, {how}: {', and '.join(kinds)}")
         if (found is None or found.kind == "unknown") and not result.stopped_by:
-            for line in (*map(wrap, self._coverage()), *self._list_claims(amount)):
-                _, style = line.parts[0]
-                yield from (Line(text, style) for text in line.splitlines())
+            yield from (abridge(wrap(line)) for line in self._coverage())
+            yield from self._describe_strength()
+            yield from self._list_claims(amount)
         yield from diagnostics.rendered(result.warnings)
         if result.remedies:
             yield Line("To settle this, if the program is as you meant it, give `implements`:", "bold")
@@ -133,17 +133,21 @@ class AdapterCheck:
         ):
             if names:
                 yield f"  {title}: {', '.join(names)}"
-        if flaws := len(result.exposed_flaws) + len(result.possibly_exposed_flaws) + len(result.unexposed_flaws):
-            line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
-            if result.unexposed_flaws:
-                line += f"; not {', '.join(result.unexposed_flaws)}"
-            if result.possibly_exposed_flaws:
-                line += f"; perhaps also {', '.join(result.possibly_exposed_flaws)} (not confirmed)"
-            yield line
         if guards := result.guards_never_false:
             yield f"  {'guard' if len(guards) == 1 else 'guards'} never seen false: {'; '.join(guards)}"
         if (result.unexposed_flaws or result.guards_never_false) and result.infers_messages:
             yield "    only known messages count here; `view_message` makes all known"
+
+    def _describe_strength(self) -> Iterator[Line]:
+        result = self.findings
+        if flaws := len(result.exposed_flaws) + len(result.possibly_exposed_flaws) + len(result.unexposed_flaws):
+            line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
+            brief = line + ("; more runs may expose the others" if len(result.exposed_flaws) < flaws else "")
+            if result.unexposed_flaws:
+                line += f"; not {', '.join(result.unexposed_flaws)}"
+            if result.possibly_exposed_flaws:
+                line += f"; perhaps also {', '.join(result.possibly_exposed_flaws)} (not confirmed)"
+            yield abridge(wrap(line), brief)
 
     def _list_claims(self, amount: str) -> list[Line]:
         """The three lists, with all faults that took effect on one line, and without the heading's `amount`."""
@@ -152,7 +156,7 @@ class AdapterCheck:
         checked = [claim for claim in scope.checked if claim.claim not in counts]
         if counts:
             extent = ", ".join(f"{fault} {count(times)}" for fault, times in counts.items())
-            checked.append(CheckedClaim("faults that took effect", "sampled", extent))
+            checked.append(CheckedClaim(f"{plural(len(counts), 'kind')} of fault", "sampled", extent))
         lines: list[Line] = []
         write_scope(Transcript(lines.append), replace(scope, checked=tuple(checked)), amount, kinds={})
         return lines

@@ -12,7 +12,7 @@ from pyspec.run.reports.larger import join_larger
 from pyspec.run.reports.larger_extent import describe_by_evidence
 from pyspec.run.reports.outcomes import label
 from pyspec.run.reports.report import exit_code
-from pyspec.run.reports.text import Line, plain, wrap
+from pyspec.run.reports.text import Line, abridge, plain, wrap
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import FurtherModelReport, FurtherReport, ModelRow, Report
@@ -70,17 +70,17 @@ def is_of_further_model(report: Report) -> bool:
 
 
 def list_rows(report: Report) -> Iterator[Line]:
-    """A line for each further model but that of the report itself."""
+    """A line for each further model but that of the report itself. The verdict counts those that pass."""
     for row in report.get("further", ()):
         if row["name"] != report["model"]:
             title = f"with {row['name']}" if "<=" in row["name"] else f"model {row['name']}"
             extent = _EXTENTS[row["evidence"]].format(plural(row["distinct"], "state"))
             style = _STYLES.get(row["verdict"], "yellow")
-            yield Line.assemble(f"  {plain(title):<{NAME_COLUMNS}}  ", (row["verdict"], style), f" {extent}")
+            line = Line.assemble(f"  {plain(title):<{NAME_COLUMNS}}  ", (row["verdict"], style), f" {extent}")
+            yield abridge(line) if row["verdict"] in ("holds", "no violation") else line
     if "larger" in report and report["larger"]["is_brief"] and not report["larger"]["found"]:
         for evidence, extent in describe_by_evidence(report["larger"]).items():
             verdict = "no violation" if evidence == "sampled" else "holds"
             title = f"  {'higher bounds':<{NAME_COLUMNS}}  "
-            yield wrap(
-                Line.assemble(title, (verdict, _STYLES[verdict]), f" {_EXTENTS[evidence].format(plain(extent))}")
-            )
+            line = Line.assemble(title, (verdict, _STYLES[verdict]), f" {_EXTENTS[evidence].format(plain(extent))}")
+            yield abridge(wrap(line))

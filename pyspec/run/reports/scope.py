@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
-from pyspec.base.scope import CheckedClaim, VerdictScope
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.words import count, plural
 from pyspec.run.reports.outcomes import Json, suite_of
-from pyspec.run.reports.text import WIDTH, Line, Printer, name_within, plain, wrap
+from pyspec.run.reports.text import WIDTH, Line, Printer, abridge, name_within, plain, wrap
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
 MAX_EXCUSED = 8  # of one reason; those that fail the run are all named
+SEE_MORE = "; see --verbose"
+BRIEF_COLUMNS = WIDTH - len("  checked: ") - len(SEE_MORE)
+MOST_WHOLE = 3  # lines of the three lists, which a short report leaves as they are
 #: The kinds of properties that only support the guarantees, with the nouns by which a pass counts them.
 AUXILIARY = {"lemma": "lemma", "reachable": "goal"}
 
@@ -24,18 +28,43 @@ def write_scope(
     `constants` are the settings and the count of states that a heading has named. An extent shows only what differs.
     `kinds` has the kind of each property, for a result without a table of them. Its guarantees are then all named.
     """
-    for line in _describe_checked(scope.checked, constants, kinds):
-        out.print(wrap(plain(line)))
-    for assumption in scope.assumed:
-        out.print(wrap(plain(f"  assumed: {assumption}")))
-    skipped: dict[tuple[str, bool], list[str]] = defaultdict(list)
-    for omission in scope.skipped:
-        skipped[omission.reason, omission.excused].append(omission.claim)
-    for (reason, excused), claims in skipped.items():
-        if excused:
-            out.print(wrap(Line(plain(f"  skipped: {_name_some(claims, reason)} ({reason})"), "yellow")))
-        else:
-            out.print(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
+    lines = [wrap(plain(line)) for line in _describe_checked(scope.checked, constants, kinds)]
+    lines += [wrap(plain(f"  assumed: {assumption}")) for assumption in scope.assumed]
+    for reason, claims in _group_by_reason(one for one in scope.skipped if one.excused).items():
+        lines.append(wrap(Line(plain(f"  skipped: {_name_some(claims, reason)} ({reason})"), "yellow")))
+    if sum(line.count("\n") + 1 for line in lines) > MOST_WHOLE:
+        lines = [abridge(lines[0], *_sum_up(scope, kinds or {})), *map(abridge, lines[1:])]
+    for reason, claims in _group_by_reason(scope.unexcused).items():
+        lines.append(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
+    for line in lines:
+        out.print(line)
+
+
+def _group_by_reason(skipped: Iterable[SkippedClaim]) -> dict[str, list[str]]:
+    claims = defaultdict(list)
+    for omission in skipped:
+        claims[omission.reason].append(omission.claim)
+    return claims
+
+
+def _sum_up(scope: VerdictScope, kinds: Mapping[str, str]) -> list[Line]:
+    """A line for each list, which names its first entries and counts the rest."""
+    evidence: dict[str, str] = {}
+    for claim in sorted(scope.checked, key=lambda claim: kinds.get(claim.claim) in AUXILIARY):
+        evidence.setdefault(claim.claim, claim.evidence)
+    lines = []
+    if evidence:
+        (leading, _), *others = Counter(evidence.values()).items()
+        grounds = f" ({leading})" + "".join(f", {count(number)} more ({kind})" for kind, number in others)
+        names = [name for name, kind in evidence.items() if kind == leading]
+        lines.append(Line(plain(f"  checked: {name_within(names, BRIEF_COLUMNS - len(grounds))}{grounds}")))
+    if scope.assumed:
+        lines.append(Line(plain(f"  assumed: {name_within(scope.assumed, BRIEF_COLUMNS, '; ')}")))
+    if excused := _group_by_reason(one for one in scope.skipped if one.excused):
+        entries = [f"{name_within(claims, BRIEF_COLUMNS // 2)} ({reason})" for reason, claims in excused.items()]
+        lines.append(Line(plain(f"  skipped: {name_within(entries, BRIEF_COLUMNS, '; ')}"), "yellow"))
+    lines[-1] = Line.assemble(lines[-1], (SEE_MORE, "dim"))
+    return [wrap(line) for line in lines]
 
 
 def _describe_checked(
@@ -115,6 +144,4 @@ def write_summary(out: Printer, scope: VerdictScope) -> None:
     if evidence:
         kinds = ", ".join(f"{count(number)} {kind}" for kind, number in evidence.most_common())
         out.print(f"  checked: {plural(len(scope.checked), 'claim')} ({kinds})")
-    if len(scope.assumed) > MAX_NAMED:
-        out.print(f"  assumed: {count(len(scope.assumed))} bounds and conditions of fairness or time, listed by --json")
-    write_scope(out, VerdictScope((), scope.assumed if len(scope.assumed) <= MAX_NAMED else (), scope.skipped))
+    write_scope(out, replace(scope, checked=()))

@@ -17,7 +17,7 @@ from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
 from pyspec.run.reports.scope import MAX_NAMED, bracket_constants, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
-from pyspec.run.reports.text import Line, Printer, name_within, plain, wrap
+from pyspec.run.reports.text import Line, Printer, abridge, name_within, plain, wrap
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import DiagnosticReport, PlaceFields, PropertyReport, Report
@@ -33,6 +33,8 @@ KIND_WORDS = {
 }
 #: The columns for names in the last line, which scripts read and which is therefore not wrapped.
 LAST_NAMES = 44
+#: How the notes begin that say only how a search went. A short report of a pass leaves them out.
+ROUTINE_NOTES = ("states that differ by a permutation", "no reduction by symmetry", "probability of a fingerprint")
 STOPS = {
     "time": "the time budget (--max-seconds) ran out",
     "states": "the state budget (--max-states) ran out",
@@ -370,14 +372,15 @@ def write_opening(out: Printer, report: Report) -> None:
     """Writes what the search of the report's own model has found."""
     out.print(wrap(heading(report)))
     out.print(wrap(f"  {numbers(report)}"))
-    for note in [*reductions(report), *report.get("notes", [])]:
-        out.print(wrap(Line(f"  {note}", "dim")))
     is_clean = _is_clean_pass(report)
+    for note in [*reductions(report), *report.get("notes", [])]:
+        line = wrap(Line(f"  {note}", "dim"))
+        out.print(abridge(line) if is_clean and note.startswith(ROUTINE_NOTES) else line)
     if not is_clean:
         _write_verdicts(out, report)
     counts_met = [line["met"] and isinstance(line["expected"], int) for line in report["expectations"]]
     if is_clean and counts_met and all(counts_met):
-        out.print(Line("  the counts are as expected", "green"))
+        out.print(abridge(Line("  the counts are as expected", "green")))
     else:
         for line in expectation_lines(report):
             out.print(line)

@@ -1,0 +1,57 @@
+"""Without `--verbose` a pass takes a few lines. It hides nothing that stands in the way of a pass."""
+
+import pytest
+
+from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.text import Transcript
+
+CLAIMS = [f"never_reaches_the_number_{number}" for number in range(3, 15)]
+COUNTER = "protocol counter\nconst TOP: int = 2\nvar x: 0..20 = 0\naction up:\n    when x < TOP\n    x += 1\n"
+COUNTER += "".join(f"invariant {name}: x != {name.rpartition('_')[2]}\n" for name in CLAIMS)
+COUNTER += "model ci: TOP = 2    expect 3 states\nmodel low: TOP = 1\n"
+
+
+@pytest.fixture
+def check(pyspec_command):
+    return lambda options: pyspec_command(f"check spec.pspec --engine python {options}", COUNTER)
+
+
+def list_brief_lines(scope):
+    lines = []
+    write_scope(Transcript(lines.append), scope, kinds={})
+    return [one for line in lines for one in ([line] if line.brief is None else line.brief)]
+
+
+def test_a_pass_names_some_claims_and_counts_the_rest(check):
+    lines = check("-m ci").out.splitlines()
+    assert len(lines) <= 5
+    assert lines[2] == f"  checked: {CLAIMS[0]}, {CLAIMS[1]} and 11 more (exhaustive); see --verbose"
+    assert lines[-1].startswith("holds: every property")
+
+
+def test_verbose_lists_all(check):
+    out = check("-m ci --verbose").out
+    assert all(name in out for name in CLAIMS)
+    assert "the counts are as expected" in out
+    assert "--verbose" not in out
+
+
+def test_json_has_all_without_the_option(check):
+    assert {claim["claim"] for claim in check("-m ci --json").json["checked"]} >= set(CLAIMS)
+
+
+def test_weaker_evidence_is_counted_apart():
+    checked = [CheckedClaim(name, "exhaustive", "3 states") for name in "ab"]
+    checked += [CheckedClaim(name, "sampled", f"{ord(name)} runs") for name in "bcd"]
+    assert list_brief_lines(VerdictScope(tuple(checked), ("f",))) == [
+        "  checked: a, b (exhaustive), 2 more (sampled)",
+        "  assumed: f; see --verbose",
+    ]
+
+
+def test_what_prevents_a_pass_is_never_left_out():
+    skipped = [SkippedClaim(name, f"reason {name}", excused=True) for name in CLAIMS]
+    lines = list_brief_lines(VerdictScope(skipped=(*skipped, SkippedClaim("vital", "no time"))))
+    assert lines[0].endswith(" and 11 more; see --verbose")
+    assert lines[1:] == ["  SKIPPED: vital (no time)"]
