@@ -19,7 +19,8 @@ from pyspec.codecheck.recording.record import RunRecord
 from pyspec.codecheck.recording.shared_state import noting_changed_variables
 from pyspec.codecheck.recording.tracing import Tracer
 from pyspec.codecheck.reporting import earlier_runs
-from pyspec.codecheck.reporting.findings import Counterexample, Findings, counterexample, findings
+from pyspec.codecheck.reporting.findings import counterexample, findings
+from pyspec.codecheck.reporting.results import Counterexample, Findings
 from pyspec.codecheck.schedule import FORM, Schedule
 from pyspec.codecheck.searching import determinism
 from pyspec.codecheck.searching.finished import execute_apart

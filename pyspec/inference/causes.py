@@ -71,6 +71,10 @@ class CauseSearch:
     def find_last_writer(self, variables: set[str]) -> Cause | None:
         """Return the last step that changed some shared variables, if it was another node's."""
         shared = variables.intersection(self._stepper.shared) - {info.var for info in self._models.spec.messages}
+        # If a node lowers its own `term`, it is beside the point who last wrote that field of a peer.
+        apart = self._target.distances(self._position.own, self._position.shared)
+        changed = {shown.variable for shown, distance in zip(self._target.view, apart, strict=True) if distance}
+        shared -= {variable.name for variable in self._models.spec.vars if variable.kind == "field"} & changed
         for index, actor, move in reversed(self._greedy.witness().steps):
             written = move.rule.writes & shared
             if written and actor == self._change.node:

@@ -290,12 +290,19 @@ class Diagnosis:
         ]
         if not attempts:
             return [] if reported else self._describe_writers(wrong)
-        move, state = min(attempts, key=lambda candidate: (candidate[0].rule.action.name in reported, rank(candidate)))
+        ranks = [(attempt[0].rule.action.name in reported, rank(attempt)) for attempt in attempts]
+        least = min(ranks)
+        nearest = [attempt for attempt, place in zip(attempts, ranks, strict=True) if place == least]
+        # A false guard would distract from the difference, if another step comes as close without one.
+        move, state = next((one for one in nearest[:MESSAGES] if self._is_enabled(*one)), nearest[0])
         if reported and move.received is None:
             return []
         lines = [f"the nearest step is {describe(move)}:"]
         lines += [f"  {line}" for line in self.list_differences(move, "it gives", "the code has")]
         return lines + self.describe_conditions(move, state)
+
+    def _is_enabled(self, move: Move, state: Any) -> bool:
+        return not any(ran.ends for ran in self._run_statements(move, state))
 
     def _describe_writers(self, wrong: set[str]) -> list[str]:
         """Return a line on the actions that write some variables, none of which could be tried."""

@@ -21,7 +21,7 @@ _TICKS = 10
 _SPINNING_TICKS = 2  #: a thread that has computed for so long is taken to wait for another in a loop
 _PATIENCE = 12  #: a step may take this many times its CPU limit in real time, since the computer may be busy
 _CALLERS = ("run_until_idle", "run_thread", "close_coroutine")  #: the simulator's functions that run the program's code
-_OBSERVERS = ("_assert", "_read_view")  #: and those that run the test's
+_OBSERVERS = ("_assert", "read_view")  #: and those that run the test's
 OBSERVER_SECONDS = 60.0  #: without a change of its variables
 _BUSY_OBSERVER_SECONDS = 3600.0  #: an endless loop may also count
 

@@ -12,7 +12,7 @@ import pytest
 import pyspec
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.codecheck import campaign
-from pyspec.codecheck.reporting.findings import Findings
+from pyspec.codecheck.reporting.results import Findings
 from pyspec.codecheck.searching.search import attempt, prepared, search
 from pyspec.sim.hooks import imports
 from pyspec.sim.system.fork_hooks import RENEWALS

@@ -107,3 +107,12 @@ def test_replay_excludes_a_budget():
 
 def test_the_manual_shows_the_adapter_of_the_example():
     assert (EXAMPLE / "test_replica.py").read_text() in (ROOT / "docs" / "your-code.md").read_text()
+
+
+@pytest.mark.parametrize(("limits", "codes"), [({"seconds": 1e-9}, ["U0897"]), ({"seconds": 1e6, "runs": 1}, [])])
+def test_a_search_that_time_ends_before_each_kind_of_run_is_no_pass(tmp_path, limits, codes):
+    (tmp_path / "mine.py").write_text(HASHED + "LIMIT = 1e9\n")
+    findings = run.refine(tmp_path / "mine.py", jobs=1, **limits).checks[0].findings
+    assert findings.runs == 1
+    assert [warning.code for warning in findings.warnings] == codes
+    assert findings.verdict == ("unknown" if codes else "passed")

@@ -114,3 +114,26 @@ def test_a_byzantine_role_needs_the_word_that_no_node_lies(adapt, tmp_path):
         assert checked(adapt(**options, **{name: 0}), 2).verdict == "passed"
         with pytest.raises(pyspec.SpecError, match="no node can lie"):
             checked(adapt(**options, **{name: 1}), 2)
+
+
+def look_up(self, me, random):
+    return {"a": 1}[random.choice("ab")]
+
+
+def refuse(self, me, random):
+    if random.choice("ab") == "b":
+        raise KeyError("b")
+
+
+@pytest.mark.parametrize(
+    ("client", "options", "verdict", "codes"),
+    [
+        (look_up, {}, "unknown", ["U0896"]),
+        (look_up, {"ignore": [KeyError]}, "passed", []),
+        (refuse, {}, "passed", ["W0872"]),
+    ],
+)
+def test_an_exception_that_no_line_of_the_program_raises_is_a_doubt(client, options, verdict, codes):
+    result = checked(plain({"client": client}, **options))
+    assert result.verdict == verdict
+    assert [warning.code for warning in result.warnings] == codes

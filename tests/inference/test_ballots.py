@@ -54,3 +54,39 @@ def test_a_report_shows_the_attempt_with_the_most_votes(tmp_path):
     views += [("n1", start | {"voted": 5}), ("n2", start | {"voted": 5}), ("n3", start | {"learned": True})]
     reason = "\n".join(checker.check(observe(checker, views)).reason)
     assert "learn(n3, 5) would make this change" in reason
+
+
+TERMS = """protocol terms
+role Node:
+    term: 0..9 = 0
+    leads: bool = false
+    votes: 0..9 = 0
+    action stand:
+        when not leads
+        term += 1
+        leads = true
+        votes = 1
+    action stand_again:
+        when leads
+        term += 1
+        votes = 1
+    action adopt(peer in others, t in term + 1..peer.term): term = t
+"""
+
+
+def explain_terms(tmp_path, last):
+    (tmp_path / "terms.pspec").write_text(TERMS)
+    checker = Checker(tmp_path / "terms.pspec", {"Node": NODES}, then=[])
+    start, leading = {"term": 0, "leads": False, "votes": 0}, {"term": 1, "leads": True, "votes": 1}
+    views = [*((node, start) for node in NODES), ("n2", leading), ("n1", leading), ("n2", leading | last)]
+    return "\n".join(checker.check(observe(checker, views)).reason)
+
+
+def test_of_two_equally_near_steps_a_report_shows_the_enabled_one(tmp_path):
+    assert "the nearest step is stand_again(n2)" in explain_terms(tmp_path, {"term": 2, "votes": 2})
+
+
+def test_no_peer_is_blamed_for_a_field_that_the_node_changes_itself(tmp_path):
+    reason = explain_terms(tmp_path, {"term": 0})
+    assert "term: was 1, the code made it 0" in reason
+    assert "another node" not in reason

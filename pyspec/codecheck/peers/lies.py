@@ -43,7 +43,7 @@ class Liar:
         return 1 + sum(map(self.count_parts, list_parts(value)))
 
     def list_copies(self, message: Rec) -> list[Rec]:
-        """Returns another node's message in the liar's name: with its signed fields as they are, and signed anew."""
+        """Returns another node's message in the liar's name: with its signed fields as they are, and signed again."""
         copy = self._address(message)
         return [] if copy == message else list(dict.fromkeys((copy, self._sign_parts(copy, message))))
 
@@ -66,7 +66,7 @@ class Liar:
         for _ in range(self._random.choice((1, 1, 1, 1, 1, 2))):
             lie = self._change_field(lie, of)
         if self._random.random() < 0.5 and (signed := self._sign_parts(lie, message)) != lie:
-            self._way.append("signed anew")
+            self._way.append("signed again")
             return signed
         return lie
 
@@ -140,7 +140,7 @@ class Liar:
     def _change_items(self, items: list[Any], of: ty.Type) -> list[Any]:
         if not items:
             return [self._make(of) for _ in range(self._random.randint(1, MOST_ITEMS))]
-        # The liar can sign only its own entry of a certificate anew, so that one is changed most often.
+        # The liar can sign only its own entry of a certificate again, so that one is changed most often.
         own = [item for item in items if isinstance(item, Rec) and self._atom in item._values]
         at = items.index(self._random.choice(own if own and self._random.random() < 0.6 else items))
         self._way.append(self._random.choice(("drop", "add", "clear", "double", "double", *["change"] * 6)))

@@ -170,7 +170,7 @@ class Stage:
             for after in self.model.run(rule.action.name)(state, *given):
                 sent = self._network.sent(after)
                 if sent:
-                    after = after._unsent()  # type: ignore[attr-defined]
+                    after = after._unsent()  # type: ignore[attr-defined]  # its class is generated
                     for slot in self._channels:
                         setattr(after, slot, getattr(self.initial[0], slot))
                 yield Outcome(after, sent)

@@ -214,7 +214,7 @@ class Cast:
         self._has_sent_unshown = False
 
     def _is_near_bound(self, moment: Moment) -> bool:
-        needs = [need for part in (*moment.view, *moment.owed) for need in part.needs]  # type: ignore[attr-defined]
+        needs = [need for parts in (moment.view, moment.owed) for part in parts for need in part.needs]
         limits = self.stage.limits
         return any(
             name in limits and size > limits[name] - MARGIN * (name in self.stage.lifted) for name, size in needs

@@ -98,6 +98,11 @@ def is_mistake_with_service(problem: BaseException, ignore: tuple[type[BaseExcep
     return isinstance(problem, KeyError) and not _is_raised_on_purpose(problem)
 
 
+def is_accident(problem: BaseException) -> bool:
+    """Returns whether an operation of Python has failed on its data, as `votes[peer]` or `waiting.remove(peer)` may."""
+    return type(problem) in (KeyError, ValueError) and not _is_raised_on_purpose(problem)
+
+
 def _is_raised_on_purpose(problem: BaseException) -> bool:
     """Whether an exception began at a `raise` of the user's, which refuses a request, and not at a failed lookup."""
     origin = problem.__traceback__

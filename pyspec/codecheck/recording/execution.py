@@ -7,14 +7,14 @@ import inspect
 import math
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable, Hashable, Mapping
+from collections.abc import Awaitable, Callable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
 from random import Random
 from typing import Any
 
-from pyspec.base.diagnostics import SpecError, error
+from pyspec.base.diagnostics import error
 from pyspec.base.source import Span
 from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter
@@ -28,7 +28,6 @@ from pyspec.codecheck.recording.exceptions import (
     uncover_assertion,
     uncover_bug,
 )
-from pyspec.codecheck.recording.keyed_views import KEY, KeyChange, KeyedViews
 from pyspec.codecheck.recording.logged import noting_logged_exceptions
 from pyspec.codecheck.recording.messages import MessageReader
 from pyspec.codecheck.recording.mocks import MockCarrier
@@ -41,13 +40,12 @@ from pyspec.codecheck.recording.timer_steps import TimerSteps
 from pyspec.codecheck.recording.tracing import Tracer
 from pyspec.codecheck.recording.unawaited import noting_unawaited
 from pyspec.codecheck.recording.unhandled import ExceptionJudge
-from pyspec.codecheck.recording.views import View, copy_changes, direction
+from pyspec.codecheck.recording.view_reader import ViewReader
 from pyspec.codecheck.recording.watched import WatchedAttributes
 from pyspec.codecheck.recording.work import WorkDone
 from pyspec.codecheck.schedule import HARMLESS, OF_PLAYED_NODES, SERVICE_ACTIONS, Event, Schedule, measure_faults
 from pyspec.codecheck.unrun import LineWatch
 from pyspec.inference import Observation
-from pyspec.inference.copies import is_same
 from pyspec.inference.stepper import ENVIRONMENT
 from pyspec.services.clients import separating_clients
 from pyspec.sim import Conditions, Host, Simulation, SimulationError, Step, outside
@@ -115,8 +113,7 @@ class Run(RunRecord):
         self.real_times: set[str] = set()
         self.changed_variables: set[str] = set()  # which the next run will not see
         self.collecting_variables: set[str] = set()  # those that `finish` or `close` has changed
-        self._views: dict[str, View] = {node: {} for node in adapter.nodes}
-        self._snapshots: dict[str, Any] = {}
+        self.views = ViewReader(self, self.sim)
         self._times: set[float] = set()
         self._dormant: Event | None = None
         self._busy = 0
@@ -131,18 +128,14 @@ class Run(RunRecord):
         self._is_released_form = schedule.form == 1  # it is judged as the release that saved it did
         self._is_application = bool(adapter.services) and schedule.form >= 5  # earlier forms lack its rules
         self._step_limit = adapter.steps
-        self._view = self._check = None
+        self._check = None
         self.messages: MessageReader | None = None
         self.cast: Cast | None = None
-        self._view_place = adapter.place_of(adapter.view_method)
-        self.keyed = KeyedViews(self._views, self._snapshot, self._view_place) if adapter.has_keys else None
         self._requests = RequestReader(adapter)
         self._timers = TimerSteps(adapter.timer_only, self.sim)
-        self._events = EventCounter(self.sim, self._views)
-        # The checker can seldom decide a run in which views are missing for long, so it must get them during a stall.
-        self._stalls_hide_views = adapter.checker is None
-        if not self._stalls_hide_views:
-            self.sim.stall_only_while(self._is_unchanged)
+        self._events = EventCounter(self.sim, self.views.latest)
+        if not self.views.is_hidden_by_stalls:
+            self.sim.stall_only_while(self.views.is_unchanged)
 
     def execute(self, attach: Callable[[], None] | None = None) -> Run:
         """Runs the schedule. `attach` is called before the first step, and may add events. Raises SpecError."""
@@ -181,14 +174,14 @@ class Run(RunRecord):
         watches_modules = self.tracer is not None and self.adapter.isolation.has_own_interpreter  # which is slow
         if watches_modules:
             self.real_times = set(find_real_times(self._instance))
-        self._view = getattr(self._instance, self.adapter.view_method, None)
+        self.views.method = getattr(self._instance, self.adapter.view_method, None)
         self._check = getattr(self._instance, "check", None)
         if self.adapter.checker is not None and self.adapter.has("view_message"):
             self.messages = MessageReader(self.adapter, self._instance.view_message, self.transcript)
         if self.schedule.casting is not None:
             self._cast_roles()
-        elif self.adapter.checker is not None and self._view is not None:
-            self._events.watch_turns(self._view)
+        elif self.adapter.checker is not None and self.views.method is not None:
+            self._events.watch_turns(self.views.method)
         try:
             with (
                 noting_unawaited(self._note_unawaited),
@@ -301,8 +294,8 @@ class Run(RunRecord):
 
     def _allow_late_stalls(self) -> None:
         """A view may now show half of an action, so only exceptions, deadlocks and assertions are judged."""
-        if not self._stalls_hide_views:
-            self._stalls_hide_views = True
+        if not self.views.is_hidden_by_stalls:
+            self.views.is_hidden_by_stalls = True
             self.compared_steps = len(self.steps)
             self.sim.stall_only_while(None)
 
@@ -544,8 +537,8 @@ class Run(RunRecord):
     def _record_step(self, step: Step, program: Any) -> Signature | None:
         node = step.node
         view = change = signature = None
-        if program is not None and self._view is not None:
-            view, change, signature = self._read_view(step, program)
+        if program is not None:
+            view, change, signature = self.views.read_view(step, program)
         if program is not None and self._watch is not None and (changed := self._watch.read_changes(node, program)):
             self.watched[step.index] = changed
         if signature is None and (step.sent_to or step.kind in ("start", "crash")):
@@ -598,69 +591,8 @@ class Run(RunRecord):
             if self.failure is not None and self._is_any_midway():  # it took a lock that a thread holds
                 self.failure = None
 
-    def _is_unchanged(self, node: str) -> bool:
-        program = self.sim.program(node)
-        try:
-            return program is not None and self._view is not None and is_same(self._views[node], self._view(program))
-        except Exception:  # noqa: BLE001 - the user's code, on a change that is half done
-            return False
-
     def _is_any_midway(self) -> bool:
-        return self.sim.has_threads and any(map(self.sim.is_midway, self._views))
-
-    def _read_view(self, step: Step, program: Any) -> tuple[Any, View | None, Signature | None]:
-        """Returns the checker's snapshot of the node's view, the variables that changed, and the signature."""
-        node, old = step.node, self._views[step.node]
-        has_threads = self.sim.has_threads
-        if has_threads and self.sim.is_midway(node, self._stalls_hide_views):
-            return None, None, None
-        try:
-            new = self._view(program)  # type: ignore[misc]
-        except SimulationError:
-            raise
-        except Exception as problem:  # noqa: BLE001 - the user's code
-            raise self.adapter.raised(self.adapter.view_method, problem) from None
-        if new is None or (
-            has_threads and self.sim.is_midway(node, stalls=False)
-        ):  # it took a lock that a thread holds
-            return None, None, None
-        if is_same(old, new) and node in self._snapshots:
-            return self._snapshots[node], None, None
-        if self.keyed is not None:
-            return self._record_keys(step, self.keyed.read(node, new))
-        self._snapshots[node] = self._snapshot(node, new)
-        change = copy_changes(new, old, self._view_place)
-        if not change:
-            return self._snapshots[node], None, None
-        self._views[node] = {name: change[name] if name in change else old[name] for name in new}
-        directions = tuple((name, direction(old[name], value)) for name, value in change.items() if name in old)
-        return self._snapshots[node], change, Signature(self.adapter.roles[node], step.kind, directions)
-
-    def _record_keys(self, step: Step, changed: dict[Hashable, KeyChange]) -> tuple[Any, View | None, Signature | None]:
-        """Like `_read_view`. What steers the search sees one instance: the last key that the step has changed."""
-        node = step.node
-        self._snapshots.setdefault(node, ())
-        if changed:
-            self.key_views[step.index] = {key: change.snapshot for key, change in changed.items()}
-            self.key_changes[step.index] = {key: change.new for key, change in changed.items()}
-        key = next((key for key in reversed(changed) if changed[key].new), None)
-        if key is None:
-            return self._snapshots[node], None, None
-        self._snapshots[node], old, new = changed[key]
-        # A key's first view is a change too, unless the node has just started.
-        names = () if step.kind == "start" and not old else new
-        directions = tuple((name, direction(old.get(name), new[name])) for name in names)
-        return self._snapshots[node], {KEY: key, **new}, Signature(self.adapter.roles[node], step.kind, directions)
-
-    def _snapshot(self, node: str, view: Any) -> Any:
-        if not isinstance(view, Mapping):
-            message = f"`view` returned a {type(view).__name__}"
-            raise error("E0874", message, self._view_place, "return a dict of variables")
-        try:
-            return None if self.adapter.checker is None else self.adapter.checker.snapshot(node, view)
-        except SpecError as wrong:
-            first = wrong.diagnostics[0]
-            raise error(first.code, first.message, self._view_place, first.hint) from None
+        return self.sim.has_threads and any(map(self.sim.is_midway, self.adapter.nodes))
 
     def _call(self, name: str, method: Callable[[], Any]) -> Any:
         try:
@@ -669,7 +601,7 @@ class Run(RunRecord):
             raise self.adapter.raised(name, problem) from None
 
     def _assert(self, name: str, method: Callable[[dict[str, Any]], object]) -> None:
-        programs = {node: program for node in self._views if (program := self.sim.program(node)) is not None}
+        programs = {node: program for node in self.adapter.nodes if (program := self.sim.program(node)) is not None}
         self.judged[name] += 1
         self.services.attribute_reads(name)
         try:

@@ -14,6 +14,7 @@ from pyspec.codecheck.recording.exceptions import (
     describe,
     find_frames,
     format_frames,
+    is_accident,
     is_bug,
     is_bug_of_job,
     is_expected,
@@ -30,6 +31,7 @@ from pyspec.codecheck.recording.services import RunningServices
 from pyspec.codecheck.schedule import HARMLESS
 from pyspec.sim import Deadlock, ProgramError, Simulation, Step
 
+ACCIDENT = "a client call ended in an unhandled"  # begins the text of a tolerated exception
 LOGGED = "was caught and logged"  # ends the text of a tolerated exception
 
 
@@ -58,7 +60,9 @@ class ExceptionJudge:
         if is_bug(problem, self._adapter.ignore) or self._is_mistake(problem):
             raise problem
         if not is_expected(problem, self._adapter.ignore):
-            self._tolerate("a client call raised", problem, format_frames(problem))
+            # A store may refuse a missing key by a bare lookup, so this is a doubt and no failure.
+            is_doubtful = is_accident(problem) and self._run.schedule.form >= 6
+            self._tolerate(ACCIDENT if is_doubtful else "a client call raised", problem, format_frames(problem))
 
     def must_be_read(self, problem: BaseException) -> bool:
         """Returns whether the exception of a task fails the run if the program never awaits it."""

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 
 from pyspec.base.diagnostics import Diagnostic
 from pyspec.base.source import Span
+from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.faults import DISK_FAULTS
 from pyspec.codecheck.reporting.claims import list_client_only, name_files
-from pyspec.codecheck.searching.search import Totals
+from pyspec.codecheck.searching.search import CYCLE, Totals
 from pyspec.codecheck.unrun import UnrunLine
 from pyspec.inference.gaps import describe_missing_keys
 
@@ -24,6 +25,11 @@ def doubt(code: str, message: str, place: Span, hint: str | None = None) -> Diag
 
 def list_doubts(adapter: Adapter, totals: Totals, unrun: list[UnrunLine]) -> Iterator[Diagnostic]:
     """Yields the doubts about all runs together."""
+    if totals.is_cut_short:
+        message = (
+            f"time ran out after {plural(totals.runs, 'run')}; it takes {CYCLE} to try each pattern of faults once"
+        )
+        yield doubt("U0897", message, adapter.place, "allow more seconds, or set no limit")
     yield from _doubt_specification(adapter, totals)
     yield from _doubt_test(adapter, totals, unrun)
     files = totals.reach.out_of_reach

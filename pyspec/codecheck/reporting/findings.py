@@ -1,33 +1,33 @@
-"""What a check found: a counterexample with its explanation, or the coverage and warnings of a pass."""
+"""Sums up a check: a counterexample with its explanation, or the coverage and warnings of a pass."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from random import Random
-from typing import Literal
 
 from pyspec.base.diagnostics import Diagnostic
-from pyspec.base.scope import VerdictScope
+from pyspec.base.source import Span
 from pyspec.base.user_modules import is_user_code
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.recording.execution import LATE, STUCK, Run
 from pyspec.codecheck.recording.record import Failure, RunRecord
 from pyspec.codecheck.recording.tracing import SourceLine
-from pyspec.codecheck.recording.unhandled import LOGGED
+from pyspec.codecheck.recording.unhandled import ACCIDENT, LOGGED
 from pyspec.codecheck.reporting.alternatives import describe_unplayed_roles, suggest_alternative
 from pyspec.codecheck.reporting.chart import describe_service_faults, message_chart
 from pyspec.codecheck.reporting.claims import find_scope, list_unchecked_properties
 from pyspec.codecheck.reporting.crashes import explain_with_early_send, lost_writes, torn_step
 from pyspec.codecheck.reporting.doubts import doubt, list_doubts, list_remedies
 from pyspec.codecheck.reporting.played import describe_casting
+from pyspec.codecheck.reporting.results import CodeLine, CodeVerdict, Counterexample, Findings
 from pyspec.codecheck.schedule import Schedule
 from pyspec.codecheck.searching.finished import execute_apart
 from pyspec.codecheck.searching.search import Totals
 from pyspec.codecheck.searching.strength import list_flaws
-from pyspec.codecheck.unrun import UnrunLine, list_unrun
+from pyspec.codecheck.unrun import list_unrun
 from pyspec.inference import Observation
 from pyspec.sim.program_files import is_program_file
 
@@ -36,81 +36,6 @@ MOST_TOLERATED = 5  # that get a warning each
 CORRUPTIONS = 12
 CORRUPTION_TRIES = 1_000  # of the checker for a step; a failing search costs all of them
 FLAW_SECONDS, SETTING_SECONDS = 6, 3  # of CPU time, to find those that would explain a rejected step
-
-
-@dataclass(frozen=True)
-class CodeLine:
-    """A line of the program that ran in the failing step."""
-
-    file: str
-    line: int
-    function: str
-    text: str
-
-
-@dataclass(frozen=True)
-class Counterexample:
-    """A failing run, or one that the checker could not decide."""
-
-    kind: str  # as in `Failure`
-    node: str
-    time: float
-    step: int
-    reason: tuple[str, ...]
-    schedule: Schedule
-    original_events: int  # before shrinking
-    code: tuple[CodeLine, ...] = ()
-    chart: tuple[str, ...] = ()
-    flaws: tuple[str, ...] = ()  # with any of these declared flaws, the specification allows the run
-    settings: tuple[str, ...] = ()  # and with any of these, such as "LATE_TERMS=True"
-    in_finish: bool = False  # then `node`, `time` and `step` are only those of the last step
-    # The earlier step of another node that may be the cause, as "n3 at 1.356 s", and the lines that ran in it.
-    earlier_step: str | None = None
-    earlier_code: tuple[CodeLine, ...] = ()
-
-
-CodeVerdict = Literal["passed", "failed", "unknown"]
-
-
-@dataclass(frozen=True)
-class Findings:
-    """The result of a search or a replay. The verdict is "passed", "failed" or "unknown".
-
-    It is "unknown" without a counterexample if something that was asked for was skipped, or `warnings` has a doubt.
-    """
-
-    verdict: CodeVerdict
-    spec: str | None
-    runs: int
-    steps: int
-    undecided: int
-    timescales: tuple[float, ...]
-    faults: tuple[str, ...] = ()  # those that took effect
-    never_taken: tuple[str, ...] = ()  # actions of the specification
-    goals: tuple[str, ...] = ()  # the `reachable` goals that some run reached
-    hidden: tuple[str, ...] = ()  # variables that the views leave out
-    not_evaluated: tuple[str, ...] = ()  # properties of the specification that runs are not checked against
-    warnings: tuple[Diagnostic, ...] = ()
-    counterexample: Counterexample | None = None
-    scope: VerdictScope = field(default_factory=VerdictScope)
-    fault_counts: dict[str, int] = field(default_factory=dict)  # how often each of `faults` took effect
-    longest_pause: float = 0.0  # in seconds
-    # After a search that passed: the declared flaws that it would have found, the others, and the guards of handlers
-    # that no message was seen to make false.
-    exposed_flaws: tuple[str, ...] = ()
-    unexposed_flaws: tuple[str, ...] = ()
-    guards_never_false: tuple[str, ...] = ()
-    compares_messages: bool = False
-    # In neither list: the program may not have attempted the flawed step, or the checker gave up on it.
-    possibly_exposed_flaws: tuple[str, ...] = ()
-    warning_schedules: tuple[Schedule, ...] = ()  # a run for each of the first warnings, which are about single runs
-    spec_warnings: tuple[Diagnostic, ...] = field(default=(), kw_only=True)  # about the text; they fail no test
-    played_runs: int = field(default=0, kw_only=True)  # besides `runs`: those in which only one node was real
-    remedies: tuple[str, ...] = field(default=(), kw_only=True)  # arguments of `implements` that would settle doubts
-    never_ran: tuple[UnrunLine, ...] = field(default=(), kw_only=True)
-    calls_never_returned: int = field(default=0, kw_only=True)
-    infers_messages: bool = field(default=False, kw_only=True)  # the specification has some, and none was compared
-    stopped_by: str | None = field(default=None, kw_only=True)  # what ended the search, if it could not conclude
 
 
 def sum_up_so_far(adapter: Adapter, totals: Totals, timescales: tuple[float, ...]) -> Findings:
@@ -254,12 +179,9 @@ def findings(
 
 def _list_troubled_runs(adapter: Adapter, totals: Totals, *, has_failed: bool) -> Iterator[tuple[Diagnostic, Schedule]]:
     """The warnings and doubts that a single run shows, each with such a run."""
-    stuck_first = sorted(totals.tolerated.most_common(), key=lambda item: not item[0][0].startswith(STUCK))
-    for (what, place), times in stuck_first[:MOST_TOLERATED]:
-        message = f"{what} ({times:,} times)" if times > 1 else what
-        code = "W0881" if what == LATE else "W0877" if what.endswith(LOGGED) else "W0872"
-        warning = Diagnostic(code, message, place, severity="warning")
-        yield doubt("U0878", message, place) if what.startswith(STUCK) else warning, totals.tolerated_in[what, place]
+    doubts_first = sorted(totals.tolerated.most_common(), key=lambda item: not item[0][0].startswith((STUCK, ACCIDENT)))
+    for (what, place), times in doubts_first[:MOST_TOLERATED]:
+        yield _diagnose_tolerated(what, place, times), totals.tolerated_in[what, place]
     if has_failed:
         return
     if totals.demoted is not None:
@@ -273,6 +195,16 @@ def _list_troubled_runs(adapter: Adapter, totals: Totals, *, has_failed: bool) -
         message = f"{calls} never returned; one waited {waits.longest_wait:.3g} s without a fault"
         hint = "if it may wait for ever, as a long poll does, give the wait a timeout in `client`"
         yield doubt("U0889", message, waits.place or adapter.place_of("client"), hint), waits.schedule
+
+
+def _diagnose_tolerated(what: str, place: Span, times: int) -> Diagnostic:
+    message = f"{what} ({times:,} times)" if times > 1 else what
+    if what.startswith(STUCK):
+        return doubt("U0878", message, place)
+    if what.startswith(ACCIDENT):
+        return doubt("U0896", message, place, "if that is how the program refuses a call, list its class in `ignore=`")
+    code = "W0881" if what == LATE else "W0877" if what.endswith(LOGGED) else "W0872"
+    return Diagnostic(code, message, place, severity="warning")
 
 
 def _weakness(adapter: Adapter, totals: Totals) -> tuple[str, str] | None:

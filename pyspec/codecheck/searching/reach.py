@@ -124,7 +124,7 @@ class Reach:
             viewed=viewed,
             left_unviewed={node for node, _ in left_unviewed},
             blinded=_find_blinded(run, hidden_since),
-            keys=ShownKeys.of(run, run.keyed.blanked, unviewed_keys) if run.keyed else ShownKeys(),
+            keys=ShownKeys.of(run, run.views.keyed.blanked, unviewed_keys) if run.views.keyed else ShownKeys(),
             most_keys=len({key for changed in run.key_views.values() for key in changed} - {...}),
             out_of_reach=sim.out_of_reach,
             default_commits=sim.default_commits,

@@ -158,6 +158,7 @@ class Totals:
     shortest_undecided: Trial | None = None
     demoted: Trial | None = None  # the first, as in `Trial`
     liveliest: Trial | None = None  # the accepted run in which the views changed most
+    is_cut_short: bool = False  # time ran out before each kind of run had its turn
 
     @property
     def is_enough(self) -> bool:

@@ -12,7 +12,7 @@ from typing import Any
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
 from pyspec.base.user_modules import is_user_code
 from pyspec.base.words import count, plural
-from pyspec.codecheck.reporting.findings import CodeLine, Counterexample, Findings
+from pyspec.codecheck.reporting.results import CodeLine, Counterexample, Findings
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown

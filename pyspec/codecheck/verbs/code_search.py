@@ -10,27 +10,27 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
-from typing import NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
 from pyspec.base.library import manual_page
 from pyspec.base.processes import ChildDied, call_with_progress, worker_pool
 from pyspec.base.source import Span
-from pyspec.base.user_modules import LoadError, Reference
+from pyspec.base.user_modules import LoadError
 from pyspec.base.words import count, duration, plural
 from pyspec.codecheck import campaign
 from pyspec.codecheck.aborts import AbortedRun
 from pyspec.codecheck.adapter import Adapter, asks_for_isolation, is_adapter
 from pyspec.codecheck.fixtures.applying import AppliedFixtures
-from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.isolation import has_real_threads
 from pyspec.codecheck.reporting import earlier_runs
-from pyspec.codecheck.reporting.findings import Findings, sum_up_so_far
+from pyspec.codecheck.reporting.findings import sum_up_so_far
+from pyspec.codecheck.reporting.results import Findings
 from pyspec.codecheck.schedule import FORM, read_form, read_schedule
 from pyspec.codecheck.searching.batches import RunBatches
-from pyspec.codecheck.searching.search import LAG, Plan, Totals, Trial, attempt, prepared, search
+from pyspec.codecheck.searching.search import CYCLE, LAG, Plan, Totals, Trial, attempt, prepared, search
+from pyspec.codecheck.verbs.code_job import Job, Progress, Status
 from pyspec.lang.queries.phrases import load_vocabulary
 from pyspec.sim.hooks.replacing import binding_simulated_functions
 
@@ -41,91 +41,67 @@ _OF_EARLY_IMPORTS = ("E0873", "E0875")
 _OF_EARLIER_RUNS = _OF_EARLY_IMPORTS  # a file that a run has left can cause the same
 
 
-class Status(NamedTuple):
-    """What is known of one class. Whoever stops the search reports the latest."""
-
-    name: str
-    findings: Findings
-    activity: str | None = None  # for the progress line; None once the findings are final
-
-
-type Progress = Callable[[Status], object]
-
-
-@dataclass(frozen=True)
-class Job:
-    """The adapters of one file, and how long to search. It is called in a process with a fixed hash seed."""
-
-    file: str
-    module: Reference
-    name: str | None  # of one class; None for all
-    seed: int
-    runs: int | None
-    seconds: float | None  # for all classes together
-    jobs: int
-    replay: str | None
-    fixtures: FixtureEffects | None = None  # of the one class
-
-    def __call__(self, progress: Progress) -> None:
-        with binding_simulated_functions(FORM if self.replay is None else read_form(self.replay)):
-            classes = self._classes()
-        if self.replay is not None and len(classes) > 1:
-            hint = f"write {self.file}::{next(iter(classes))}"
-            raise error("E0870", "a schedule is for one class, and the file has several", Span(self.file), hint)
-        seconds = self.seconds and self.seconds / len(classes)
-        # Those that leave their state in this process come last.
-        for name, cls in sorted(classes.items(), key=lambda item: not asks_for_isolation(item[1])):
-            check = partial(self._check, name, cls, seconds)
-            place = prepared(cls).place
-            try:
-                if len(classes) == 1 or has_real_threads() or not prepared(cls).isolate:
-                    findings = check(progress)
-                else:  # what is imported ahead for one class must not count as shared for the next
-                    findings = call_with_progress(check, progress, reraise=(BaseException,))
-            except AbortedRun as aborted:
-                placed = [found if found.span.line else replace(found, span=place) for found in aborted.diagnostics]
-                raise AbortedRun(placed, aborted.schedule, name) from None
-            progress(Status(name, findings))
-
-    def _classes(self) -> dict[str, type]:
+def check_classes(job: Job, progress: Progress) -> None:
+    """Checks each class of a job. Raises SpecError."""
+    with binding_simulated_functions(FORM if job.replay is None else read_form(job.replay)):
+        classes = _load_classes(job)
+    if job.replay is not None and len(classes) > 1:
+        hint = f"write {job.file}::{next(iter(classes))}"
+        raise error("E0870", "a schedule is for one class, and the file has several", Span(job.file), hint)
+    seconds = job.seconds and job.seconds / len(classes)
+    # Those that leave their state in this process come last.
+    for name, cls in sorted(classes.items(), key=lambda item: not asks_for_isolation(item[1])):
+        check = partial(_check, job, name, cls, seconds)
+        place = prepared(cls).place
         try:
-            self.module.load()
-        except LoadError as wrong:
-            raise error("E0870", str(wrong), Span(self.file)) from None
-        module = importlib.import_module(self.module.module)
-        defined = {
-            name: value
-            for name, value in vars(module).items()
-            if is_adapter(value) and value.__module__ == module.__name__
-        }
-        if self.name is None and defined:
-            return defined
-        found: object = module
-        for name in (self.name or "").split("."):
-            found = getattr(found, name, None)
-        if self.name and isinstance(found, type) and is_adapter(found):
-            return {self.name: found}
-        named = f"no class {self.name}" if self.name else "no class"
-        hint = f"it has {', '.join(defined)}" if defined else f"{manual_page('your-code.md')} shows how to write one"
-        raise error("E0870", f"the file has {named} that is decorated with `pyspec.implements`", Span(self.file), hint)
+            if len(classes) == 1 or has_real_threads() or not prepared(cls).isolate:
+                findings = check(progress)
+            else:  # what is imported ahead for one class must not count as shared for the next
+                findings = call_with_progress(check, progress, reraise=(BaseException,))
+        except AbortedRun as aborted:
+            placed = [found if found.span.line else replace(found, span=place) for found in aborted.diagnostics]
+            raise AbortedRun(placed, aborted.schedule, name) from None
+        progress(Status(name, findings))
 
-    def _check(self, name: str, cls: type, seconds: float | None, progress: Progress) -> Findings:
-        adapter = prepared(cls)
-        schedule = None if self.replay is None else read_schedule(self.replay, adapter.nodes, adapter.services)
-        # Up to version 4, a replay came after a probe of that version in the same process, and met what that had left.
-        form = FORM if schedule is None else max(schedule.form, 4)
-        adapter.isolation.forks = form >= 5 and adapter.isolate and adapter.has_lines and not has_real_threads()
-        adapter.isolation.has_real_threads = has_real_threads()
-        with binding_simulated_functions(form):  # once here, and not in each fork
-            if self.fixtures is not None:
-                adapter.isolation.fixtures = AppliedFixtures(self.fixtures, cls)
-                adapter.isolation.fixtures.install()
-            if schedule is None:
-                return _add_spec_warnings(_AdapterSearch(self, name, adapter, seconds, progress).carry_out(), adapter)
-            with _silenced(), suppress(AbortedRun):  # the replay is to show it
-                campaign.probe(adapter, form)
-            adapter.isolation.ready_copies.modules.clear()
-            return _add_spec_warnings(campaign.replay(adapter, schedule), adapter)
+
+def _load_classes(job: Job) -> dict[str, type]:
+    try:
+        job.module.load()
+    except LoadError as wrong:
+        raise error("E0870", str(wrong), Span(job.file)) from None
+    module = importlib.import_module(job.module.module)
+    defined = {
+        name: value for name, value in vars(module).items() if is_adapter(value) and value.__module__ == module.__name__
+    }
+    if job.name is None and defined:
+        return defined
+    found: object = module
+    for name in (job.name or "").split("."):
+        found = getattr(found, name, None)
+    if job.name and isinstance(found, type) and is_adapter(found):
+        return {job.name: found}
+    named = f"no class {job.name}" if job.name else "no class"
+    hint = f"it has {', '.join(defined)}" if defined else f"{manual_page('your-code.md')} shows how to write one"
+    raise error("E0870", f"the file has {named} that is decorated with `pyspec.implements`", Span(job.file), hint)
+
+
+def _check(job: Job, name: str, cls: type, seconds: float | None, progress: Progress) -> Findings:
+    adapter = prepared(cls)
+    schedule = None if job.replay is None else read_schedule(job.replay, adapter.nodes, adapter.services)
+    # Up to version 4, a replay came after a probe of that version in the same process, and met what that had left.
+    form = FORM if schedule is None else max(schedule.form, 4)
+    adapter.isolation.forks = form >= 5 and adapter.isolate and adapter.has_lines and not has_real_threads()
+    adapter.isolation.has_real_threads = has_real_threads()
+    with binding_simulated_functions(form):  # once here, and not in each fork
+        if job.fixtures is not None:
+            adapter.isolation.fixtures = AppliedFixtures(job.fixtures, cls)
+            adapter.isolation.fixtures.install()
+        if schedule is None:
+            return _add_spec_warnings(_AdapterSearch(job, name, adapter, seconds, progress).carry_out(), adapter)
+        with _silenced(), suppress(AbortedRun):  # the replay is to show it
+            campaign.probe(adapter, form)
+        adapter.isolation.ready_copies.modules.clear()
+        return _add_spec_warnings(campaign.replay(adapter, schedule), adapter)
 
 
 def _add_spec_warnings(findings: Findings, adapter: Adapter) -> Findings:
@@ -181,6 +157,7 @@ class _AdapterSearch:
         jobs = self._job.jobs if adapter.isolate else 1  # each worker would count its own runs
         with _workers(adapter.cls, min(jobs, self._most_runs or LAG, LAG)) as start:
             totals = search(adapter, start, self._job.seed, timescales, self._goes_on, deadline, self._count_ahead)
+        totals.is_cut_short = self._seconds < math.inf and totals.runs < min(CYCLE, self._most_runs or CYCLE)
         if totals.failed is None and failed_probe is not None:
             totals.add(failed_probe)
         self._show(totals, "shrinking" if totals.failed else "summing up")

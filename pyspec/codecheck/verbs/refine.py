@@ -23,9 +23,9 @@ from pyspec.base.source import Span
 from pyspec.base.user_modules import LoadError, Reference
 from pyspec.codecheck.aborts import AbortedRun, describe_death
 from pyspec.codecheck.fixtures.places import FixtureEffects
-from pyspec.codecheck.reporting.findings import Findings
+from pyspec.codecheck.reporting.results import Findings
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
-from pyspec.codecheck.verbs.code_search import Job, Status
+from pyspec.codecheck.verbs.code_job import Job, Status
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line

@@ -83,8 +83,9 @@ def _without_sends(action: c.Action, pools: set[str]) -> c.Action:
     """Adding to the network is no read of it, although the contents of the message may be one."""
 
     def strip(stmt: c.Stmt) -> Iterator[c.Stmt]:
-        is_send = isinstance(stmt, c.Assign) and stmt.var in pools and isinstance(stmt.value, c.Op)
-        yield replace(stmt, value=stmt.value.args[-1]) if is_send else stmt  # type: ignore[attr-defined, call-arg]
+        if isinstance(stmt, c.Assign) and stmt.var in pools and isinstance(stmt.value, c.Op):
+            stmt = replace(stmt, value=stmt.value.args[-1])
+        yield stmt
 
     # A handler has its one message in hand.
     return replace(

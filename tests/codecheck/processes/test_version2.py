@@ -16,7 +16,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.processes import call_in_child
 from pyspec.codecheck import campaign
 from pyspec.codecheck.processes import Command, NodeExited
-from pyspec.codecheck.reporting.findings import Findings
+from pyspec.codecheck.reporting.results import Findings
 from pyspec.codecheck.searching.search import attempt, prepared, search
 from pyspec.run.reports.diagnostics import rendered
 from pyspec.sim import Host, Simulation, SimulationError

@@ -1,0 +1,43 @@
+"""What a command sends to the process that checks a user's program, and what it gets back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from pyspec.base.user_modules import Reference
+from pyspec.codecheck.fixtures.places import FixtureEffects
+from pyspec.codecheck.reporting.results import Findings
+
+
+class Status(NamedTuple):
+    """What is known of one class. Whoever stops the search reports the latest."""
+
+    name: str
+    findings: Findings
+    activity: str | None = None  # for the progress line; None once the findings are final
+
+
+type Progress = Callable[[Status], object]
+
+
+@dataclass(frozen=True)
+class Job:
+    """The adapters of one file, and how long to search. It is called in a process with a fixed hash seed."""
+
+    file: str
+    module: Reference
+    name: str | None  # of one class; None for all
+    seed: int
+    runs: int | None
+    seconds: float | None  # for all classes together
+    jobs: int
+    replay: str | None
+    fixtures: FixtureEffects | None = None  # of the one class
+
+    def __call__(self, progress: Progress) -> None:
+        # This import takes a tenth of a short test's time, so only the process that needs it pays for it.
+        from pyspec.codecheck.verbs.code_search import check_classes
+
+        check_classes(self, progress)
