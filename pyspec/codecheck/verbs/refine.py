@@ -7,13 +7,11 @@ import os
 import shlex
 import sys
 import tempfile
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from pyspec.base import user_modules
 from pyspec.base.diagnostics import SpecError, error
-from pyspec.base.files import write_whole
 from pyspec.base.fixed_hash import with_fixed_hash
 from pyspec.base.interrupts import ending_at_interrupt, pass_on_interrupt
 from pyspec.base.processes import ChildDied
@@ -29,12 +27,11 @@ from pyspec.codecheck.verbs.code_job import Job, Status
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
+from pyspec.run.reports.saving import save_run
 from pyspec.run.reports.text import OnLine, Transcript, plain
 from pyspec.run.verbs.arguments import PathLike, UsageError, positive
 from pyspec.run.verbs.results import Result, failing_as
 from pyspec.sim.simulation import parent_folder
-
-FOLDER = ".pyspec"  # beside the test file, for failing schedules
 
 
 @dataclass(frozen=True, repr=False, kw_only=True)
@@ -216,15 +213,4 @@ def _format_replay(job: Job, name: str, saved: str) -> str:
 
 
 def _saved(file: str, name: str, text: str) -> str | None:
-    """Writes a schedule beside the test file, or else into a temporary folder; None if neither can be written."""
-    base = f"{name}-{hashlib.sha256(text.encode()).hexdigest()[:8]}.json"
-    with suppress(OSError):
-        folder = Path(file).parent / FOLDER
-        if not folder.exists():
-            write_whole(folder / ".gitignore", "*\n")
-        write_whole(folder / base, text)
-        return str(folder / base)
-    with suppress(OSError):
-        write_whole(path := Path(tempfile.mkdtemp(prefix="pyspec-")) / base, text)
-        return str(path)
-    return None
+    return save_run(Path(file).parent, f"{name}-{hashlib.sha256(text.encode()).hexdigest()[:8]}.json", text)

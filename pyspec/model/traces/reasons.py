@@ -170,6 +170,9 @@ _REASONS: dict[object, Callable[..., Lines]] = {
 # ----------------------------------------------------------------------------------------- values of parts
 
 
+_SUMMARIES = frozenset({"set.size", "bag.size", "seq.len", "add", "sub", "mul"})
+
+
 def _values(expr: core.Expr, scope: Scope) -> Lines:
     """The values of what an expression reads: its largest parts that are neither boolean nor plain names."""
     lines: Lines = []
@@ -190,7 +193,9 @@ def _reads(expr: core.Expr, bound: frozenset[str], only_written: bool) -> list[c
     variable = any(isinstance(node, core.StateVar | core.Call) for node in _all(expr))
     readable = expr.written is not None or not only_written
     if variable and readable and not open_ and not isinstance(expr.type, ty.Bool):
-        return [expr]
+        # `len(chosen()) = 2` does not say which two, nor `a + b = 4` which is too large.
+        operands = expr.args if isinstance(expr, core.Op) and expr.op in _SUMMARIES else ()
+        return [expr, *(found for part in operands for found in _reads(part, bound, only_written))]
     if isinstance(expr, core.StateVar) or (isinstance(expr.type, ty.Bool) and _place(expr) and not open_):
         return [expr]
     inside = bound | binds(expr)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Container, Iterator
 from itertools import pairwise, takewhile
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from pyspec.base.origin import Origin
 from pyspec.lang import core
@@ -15,6 +16,7 @@ from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
 from pyspec.model.instances.evaluate import Scope
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
+from pyspec.model.traces.certificates import name_certificates
 from pyspec.model.traces.interleaving import StepRow, lay_out, list_places, list_run_lines, name_actor
 from pyspec.model.traces.steps import Failing, Step, TraceData
 
@@ -30,7 +32,7 @@ def trace_text(trace: TraceData) -> str:
     lines = list(show_edits(trace.instance.spec, trace.instance.flaws)) if trace.instance else []
     if trace.instance and (ticks := trace.instance.ticks_per_unit) > 1:
         lines.append(f"  A unit of time has {ticks} ticks here, and timers show {ticks} times what is left.")
-    rows = list(_list_rows(trace))
+    rows = name_certificates(trace, list(_list_rows(trace)))
     lines += [*lay_out(rows[:1], width), *lay_out(rows[1:], width)]
     if trace.loop_start is not None:
         again = f"back to the state after step {trace.loop_start}, repeating forever"
@@ -51,7 +53,8 @@ def _list_rows(trace: TraceData) -> Iterator[StepRow]:
     forgeries = _list_forgeries(trace)
     for first, number in group_ticks(trace):
         step = trace.steps[number]
-        title = [label(trace, step) if number == first else f"tick, {number - first + 1:,} times (from step {first})"]
+        ticks = f"tick, {number - first + 1:,} times (from step {first})"
+        title = [label(trace, step, before) if number == first else ticks]
         if step.state is None:
             news = ["... and here evaluation fails"]
         elif instead:
@@ -136,7 +139,14 @@ def _because(trace: TraceData) -> list[str]:
         return []
     origin = _origin(trace.instance)
     name = origin.name(trace.failing.name) if origin else trace.failing.name
-    return ["", f"  {trace.describe_failure(name)}", *(f"    {line}" for line in found)]
+    return ["", f"  {_locate_claim(trace)}{trace.describe_failure(name)}", *(f"    {line}" for line in found)]
+
+
+def _locate_claim(trace: TraceData) -> str:
+    """The file has no folder, so that the text is the same wherever the command runs."""
+    assert trace.instance is not None and trace.failing is not None
+    spans = (prop.span for prop in trace.instance.spec.properties if prop.name == trace.failing.name)
+    return next((f"{os.path.basename(span.file)}:{span.line}: " for span in spans if span.line), "")
 
 
 def explanation(trace: TraceData) -> list[str]:
@@ -248,8 +258,11 @@ def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:
 # ----------------------------------------------------------------------------------------------- labels
 
 
-def label(trace: TraceData, step: Step) -> str:
-    """The label of a step: `Server2 receives Vote(term=1) from Server1`, `Server1.timeout`, `prepare(RM1)`."""
+def label(trace: TraceData, step: Step, before: State | None = None) -> str:
+    """The label of a step: `Server2 receives Vote(term=1) from Server1`, `Server1.timeout`, `prepare(RM1)`.
+
+    The arguments of a step in a `fifo` network are only the two nodes. The state `before` it has the message.
+    """
     if step.action is None:
         return trace.start
     action = trace.instance.action(step.action) if trace.instance is not None else None
@@ -260,7 +273,23 @@ def label(trace: TraceData, step: Step) -> str:
     if action.step is not None and action.kind != "handler":
         return f"{name_actor(action, step)}, line {action.step.spans[0].line}: {action.step.title}"
     shown = [(p.name, value) for p, (_, value) in zip(action.params, step.args, strict=False) if p.shown]
+    if before is not None and trace.instance and (queued := _find_queued(trace.instance.spec, action, step, before)):
+        shown = [("message", queued), *shown[2:]]
     return _LABELS.get(action.kind, _of_action)(action, shown)
+
+
+def _find_queued(spec: core.Spec, action: core.Action, step: Step, before: State) -> Rec | None:
+    """The message that a step takes from a `fifo` channel or loses, with its sender and receiver."""
+    channels = {var.name for var in spec.vars if var.kind == "channel"}
+    taken = [one.var for one in action.body if isinstance(one, core.Assign) and one.var in channels]
+    receives = any(info.type.name == action.message and info.network == "fifo" for info in spec.messages)
+    if not taken or not (receives or action.fault == "lose"):
+        return None
+    (_, first), (_, second), *_ = step.args
+    ends = (second, first) if receives else (first, second)
+    queues: Any = before.values()[taken[0]]
+    head = queues[ends][0]
+    return Rec(head._name, (*head._names, "from", "to"), (*head._values, *ends))
 
 
 Shown = list[tuple[str, Value]]
@@ -342,8 +371,12 @@ def initial(state: State, instance: Instance | None, hidden: Container[str] = ()
         return [f"{name} = {text}" for name, text in state.rows()]
     lines = []
     controls = _list_controls(instance)
+    channels = {var.name for var in instance.spec.vars if var.kind == "channel"} if instance else ()
     for name, value in state.values().items():
         if name in hidden or name in controls:
+            continue
+        if name in channels and isinstance(value, Map):
+            lines += [f"{_at(name, ends, 'channel')} = {show(queue)}" for ends, queue in value.items() if queue]
             continue
         kind = state.TYPES.get(name)
         if isinstance(value, Map) and len(value) > 1 and len(set(value.values())) == 1 and isinstance(kind, ty.Map):
@@ -398,6 +431,8 @@ def _change(path: str, old: Value, new: Value, of: ty.Type | None, kind: str) ->
 def _at(path: str, key: Value, kind: str) -> str:
     if kind == "field" and isinstance(key, Atom):
         return f"{show(key)}.{path.split('.', 1)[-1]}"
+    if kind == "channel" and isinstance(key, tuple):
+        return f"queue from {show(key[0])} to {show(key[1])}"
     return f"{path}[{show(key)}]"
 
 

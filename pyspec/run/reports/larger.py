@@ -15,7 +15,6 @@ if TYPE_CHECKING:
 
 LARGER_MODELS = "larger models"
 #: The file in the commands that draw a finding.
-SAVED = "found.json"
 ENDED = "the search ended at a violation in another model"
 
 
@@ -120,9 +119,6 @@ def explain_finding(found: LargerFindingReport, file: str | None = None) -> list
     if file is not None and "rank" in found:
         again = write_command("check", file, found["options"])
         lines += [f"  rank {found['rank']} found it; to hunt as that did, on one machine:", f"    {again}"]
-    if file is not None and not (found["property"] and found["property"]["kind"] == "law"):  # a law has no run
-        save = write_command("check", file, [*found["options"], "--json"])
-        lines += ["  to draw it:", f"    {save} > {SAVED}; {write_command('diagram', file, ['--trace', SAVED])}"]
     return [*lines, *_advise_keeping(found)]
 
 

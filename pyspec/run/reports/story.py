@@ -15,9 +15,11 @@ from pyspec.run.reports.larger_extent import count_models
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
+from pyspec.run.reports.saving import save_counterexample
 from pyspec.run.reports.scope import MAX_NAMED, bracket_constants, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
 from pyspec.run.reports.text import Line, Printer, abridge, name_within, plain, wrap
+from pyspec.run.reports.untried import write_command
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import DiagnosticReport, PlaceFields, PropertyReport, Report
@@ -358,14 +360,12 @@ def _write_verdicts(out: Printer, report: Report) -> None:
         out.print(wrap(Line.assemble(property_line(prop, width, report["file"]), place)))
 
 
-def write(
-    out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
-) -> None:
-    """Writes the whole report. `untried` is a line on what the whole run has left out of the file."""
+def write(out: Printer, report: Report, *, strict: bool = False, told: Container[DiagnosticReport] = ()) -> None:
+    """Writes the whole report."""
     write_opening(out, report)
     for row in list_rows(report):
         out.print(row)
-    write_ending(out, report, strict=strict, untried=untried, told=told)
+    write_ending(out, report, strict=strict, told=told)
 
 
 def write_opening(out: Printer, report: Report) -> None:
@@ -391,9 +391,18 @@ def write_opening(out: Printer, report: Report) -> None:
 
 
 def write_ending(
-    out: Printer, report: Report, *, strict: bool = False, untried: str = "", told: Container[DiagnosticReport] = ()
+    out: Printer,
+    report: Report,
+    *,
+    strict: bool = False,
+    untried: str = "",
+    told: Container[DiagnosticReport] = (),
+    saves: bool = False,
 ) -> None:
-    """Writes the warnings, the counterexamples and the verdict."""
+    """Writes the warnings, the counterexamples and the verdict. With `saves`, a failing run goes to a file too.
+
+    `untried` is a line on what the whole run has left out of the file.
+    """
     if untried:
         out.print(wrap(Line(f"  {untried}", "yellow")))
     write_tests(out, report)
@@ -409,6 +418,8 @@ def write_ending(
         from pyspec.run.reports.growth import write_growth
 
         write_growth(out, report["growth"])
+    if saves and exit_code(report) == exits.FAILED and (saved := save_counterexample(report)):
+        out.print(f"  to draw it: {write_command('diagram', report['file'], ['--trace', saved])}")
     if remark := _qualify_failure(report):
         out.print(wrap(remark))
     out.print(conclusion(report, strict=strict))

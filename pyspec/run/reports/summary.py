@@ -92,21 +92,20 @@ def write_drift(out: Printer, path: str, drift: Sequence[str], reports: Sequence
     out.print(Line(f"snapshot {plain(path)}: {said}", "bold" if update else "bold red"))
 
 
-def write(
-    out: Transcript, report: ModelReport, strict: bool, untried: str = "", told: Container[DiagnosticReport] = ()
-) -> None:
+def write(out: Transcript, report: ModelReport, strict: bool, told: Container[DiagnosticReport] = ()) -> None:
     """Writes one report: the errors of an invalid specification, or the result of its search."""
     if report["verdict"] == "error":
         for line in diagnostics.rendered(report["diagnostics"]):
             out.error(line)
     else:
-        story.write(out, report, strict=strict, untried=untried, told=told)
+        story.write(out, report, strict=strict, told=told)
 
 
 class Narrator:
     """Writes the reports of one file after another. A plain check that passes so far is written while it goes on."""
 
-    def __init__(self, out: Transcript, strict: bool, importers: Sequence[str] = ()) -> None:
+    def __init__(self, out: Transcript, strict: bool, importers: Sequence[str] = (), *, saves: bool = False) -> None:
+        self._saves = saves
         self.out = out
         self._importers = importers
         self.strict = strict
@@ -132,15 +131,18 @@ class Narrator:
                 if has_passed and report is reports[-1]
                 else ""
             )
-            if self._rows is None or report["verdict"] == "error":
-                write(self.out, report, self.strict, untried, list_file_warnings(reports[:number]))
+            if report["verdict"] == "error":
+                write(self.out, report, self.strict)
                 continue
+            if self._rows is None:
+                story.write_opening(self.out, report)
             for row in list(list_rows(report))[self._rows :]:
                 self.out.print(row)
-            if is_of_further_model(report):
+            if self._rows is not None and is_of_further_model(report):
                 self.out.print()
                 story.write_opening(self.out, report)
-            story.write_ending(self.out, report, strict=self.strict, untried=untried)
+            told = list_file_warnings(reports[:number]) if self._rows is None else ()
+            story.write_ending(self.out, report, strict=self.strict, untried=untried, told=told, saves=self._saves)
         self._rows = None
 
 

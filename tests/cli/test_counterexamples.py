@@ -1,0 +1,77 @@
+"""A counterexample can be understood from its text, and drawn without another search."""
+
+import shlex
+
+from pyspec.run.verbs.diagrams import maker
+
+VOTES = """protocol votes
+sort Option
+role Voter:
+    vote: Option? = none
+    action cast(option in Option): vote = option
+def named() -> set[Option]: {o in Option where some v in Voter: v.vote == o}
+invariant unanimous: len(named()) <= 1
+model ci: Voter = 2, Option = 2
+"""
+PINGS = """protocol pings
+network fifo lossy
+message Ping(n: 0..3) from Client to Server
+role Client:
+    sent: 0..2 = 0
+    action go:
+        when sent < 2
+        sent += 1
+        send Ping(sent) to Server
+role Server:
+    first: 0..3 = 0
+    on Ping(n):
+        when first == 0
+        first = n
+invariant in_order: all s in Server: s.first != 2
+model ci: Client = 1, Server = 1
+"""
+CERTIFIED = """protocol certified
+network set
+signed message Vote from Node
+message Proof(votes: set[Vote]) from Node
+role Node:
+    kept: set[Vote] = {}
+    action vote: send Vote
+    action collect:
+        when len(network.Vote) == 2
+        send Proof(network.Vote)
+    on Proof(votes): kept = votes
+invariant nothing_kept: all n in Node: n.kept == {}
+model ci: Node = 2
+"""
+
+
+def test_it_has_the_place_of_the_claim_and_the_elements_that_it_counts(pyspec_command):
+    out = pyspec_command("check spec.pspec --engine python", VOTES).out
+    assert "  spec.pspec:7: unanimous is false:" in out
+    assert "named() = {Option1, Option2}" in out
+
+
+def test_a_step_in_a_queue_names_its_message(pyspec_command):
+    out = pyspec_command("check spec.pspec --engine python", PINGS).out
+    assert "Ping(n=1) from Client1 to Server1 is lost" in out
+    assert "Server1 receives Ping(n=2) from Client1" in out
+    assert "queue from Client1 to Server1: [Ping(n=2)] -> []" in out
+    assert "network." not in out
+
+
+def test_a_certificate_is_spelled_out_once(pyspec_command):
+    out = pyspec_command("check spec.pspec --engine python", CERTIFIED).out
+    steps = out.partition("is false")[0]
+    assert steps.count("{Vote(from=Node1), Vote(from=Node2)}") == 1
+    assert "where cert1 = {Vote(from=Node1), Vote(from=Node2)}" in steps
+    assert "kept: {} -> cert1" in steps
+
+
+def test_the_printed_command_draws_it_without_a_search(pyspec_command, monkeypatch):
+    out = pyspec_command("check spec.pspec --engine python -c Voter=3", VOTES).out
+    monkeypatch.delattr(maker, "find_run")
+    _, *words = shlex.split(out.partition("to draw it: ")[2].splitlines()[0])
+    drawn = pyspec_command(" ".join([*words, "--format", "mermaid", "-o", "-"]))
+    assert drawn.code == 0
+    assert "unanimous is false" in drawn.out
