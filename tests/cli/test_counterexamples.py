@@ -9,7 +9,7 @@ sort Option
 role Voter:
     vote: Option? = none
     action cast(option in Option): vote = option
-def named() -> set[Option]: {o in Option where some v in Voter: v.vote == o}
+def named() -> set[Option]: {o in Option where exists v in Voter: v.vote == o}
 invariant unanimous: len(named()) <= 1
 model ci: Voter = 2, Option = 2
 """
