@@ -55,3 +55,11 @@ def test_what_prevents_a_pass_is_never_left_out():
     lines = list_brief_lines(VerdictScope(skipped=(*skipped, SkippedClaim("vital", "no time"))))
     assert lines[0].endswith(" and 11 more; see --verbose")
     assert lines[1:] == ["  SKIPPED: vital (no time)"]
+
+
+def test_a_violation_only_counts_the_other_properties(check):
+    out = check("-m ci -c TOP=3 --keep-going").out
+    assert f"{CLAIMS[0]}   VIOLATED" in out
+    assert "  other properties: 11 held; see --verbose" in out
+    assert CLAIMS[1] not in out
+    assert CLAIMS[1] in check("-m ci -c TOP=3 --keep-going --verbose").out

@@ -194,12 +194,18 @@ def _reads(expr: core.Expr, bound: frozenset[str], only_written: bool) -> list[c
     readable = expr.written is not None or not only_written
     if variable and readable and not open_ and not isinstance(expr.type, ty.Bool):
         # `len(chosen()) = 2` does not say which two, nor `a + b = 4` which is too large.
-        operands = expr.args if isinstance(expr, core.Op) and expr.op in _SUMMARIES else ()
+        operands = [part for part in _list_operands(expr) if part is not expr]
         return [expr, *(found for part in operands for found in _reads(part, bound, only_written))]
     if isinstance(expr, core.StateVar) or (isinstance(expr.type, ty.Bool) and _place(expr) and not open_):
         return [expr]
     inside = bound | binds(expr)
     return [found for part in _expressions(expr) for found in _reads(part, inside, only_written)]
+
+
+def _list_operands(expr: core.Expr) -> list[core.Expr]:
+    if isinstance(expr, core.Op) and expr.op in _SUMMARIES:
+        return [operand for part in expr.args for operand in _list_operands(part)]
+    return [expr]
 
 
 def _place(expr: core.Expr) -> bool:

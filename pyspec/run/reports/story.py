@@ -16,9 +16,9 @@ from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
 from pyspec.run.reports.saving import save_counterexample
-from pyspec.run.reports.scope import MAX_NAMED, bracket_constants, write_scope
+from pyspec.run.reports.scope import MAX_NAMED, SEE_MORE, bracket_constants, write_scope
 from pyspec.run.reports.testgen import conclude_cover, write_tests
-from pyspec.run.reports.text import Line, Printer, abridge, name_within, plain, wrap
+from pyspec.run.reports.text import Line, Printer, Transcript, abridge, name_within, plain, wrap
 from pyspec.run.reports.untried import write_command
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ KIND_WORDS = {
 }
 #: The columns for names in the last line, which scripts read and which is therefore not wrapped.
 LAST_NAMES = 44
-#: How the notes begin that say only how a search went. A short report of a pass leaves them out.
+#: How the notes begin that say only how a search went. A short report leaves them out.
 ROUTINE_NOTES = ("states that differ by a permutation", "no reduction by symmetry", "probability of a fingerprint")
 STOPS = {
     "time": "the time budget (--max-seconds) ran out",
@@ -357,7 +357,20 @@ def _write_verdicts(out: Printer, report: Report) -> None:
         if (len(repeated) > MAX_NAMED and prop in repeated) or (found and prop["verdict"] == "holds"):
             continue
         place = _name_failing_model(report) if found and prop == found["property"] else ""
-        out.print(wrap(Line.assemble(property_line(prop, width, report["file"]), place)))
+        line = wrap(Line.assemble(property_line(prop, width, report["file"]), place))
+        out.print(abridge(line) if prop["verdict"] != "violated" and _has_violation(report) else line)
+
+
+def _has_violation(report: Report) -> bool:
+    return exit_code(report) == exits.FAILED and bool(unexpected_violations(report))
+
+
+def _count_others(report: Report) -> list[str]:
+    """The line that stands for all else in the short report of a violation."""
+    verdicts = [prop["verdict"] for prop in list_unsettled(report) if prop["verdict"] != "violated"]
+    held = 0 if get_finding(report) else verdicts.count("holds")  # they may be false in the larger model
+    parts = [f"{count(held)} held"] * bool(held) + [f"{count(len(verdicts) - held)} undecided"] * (len(verdicts) > held)
+    return [f"  other properties: {', '.join(parts)}{SEE_MORE}"] if parts else []
 
 
 def write(out: Printer, report: Report, *, strict: bool = False, told: Container[DiagnosticReport] = ()) -> None:
@@ -375,7 +388,7 @@ def write_opening(out: Printer, report: Report) -> None:
     is_clean = _is_clean_pass(report)
     for note in [*reductions(report), *report.get("notes", [])]:
         line = wrap(Line(f"  {note}", "dim"))
-        out.print(abridge(line) if is_clean and note.startswith(ROUTINE_NOTES) else line)
+        out.print(abridge(line) if note.startswith(ROUTINE_NOTES) else line)
     if not is_clean:
         _write_verdicts(out, report)
     counts_met = [line["met"] and isinstance(line["expected"], int) for line in report["expectations"]]
@@ -387,7 +400,12 @@ def write_opening(out: Printer, report: Report) -> None:
     in_heading = [report.get("constants", ""), *(f"flaw {name}" for name in report["flaws"])]
     in_heading.append(plural(report["distinct"], "state"))
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if is_clean else None
-    write_scope(out, VerdictScope.from_json(report), ", ".join(in_heading), kinds=kinds)
+    lines: list[Line] = []
+    write_scope(Transcript(lines.append), VerdictScope.from_json(report), ", ".join(in_heading), kinds=kinds)
+    if lines and _has_violation(report):
+        lines = [abridge(lines[0], *_count_others(report)), *map(abridge, lines[1:])]
+    for line in lines:
+        out.print(line)
 
 
 def write_ending(
