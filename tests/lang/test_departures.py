@@ -366,7 +366,7 @@ def test_a_claim_that_every_model_checks_is_never_excused(tmp_path, high):
     ids=["capacity", "range"],
 )
 def test_the_abstract_limit_bounds_a_search_that_needs_it(tmp_path, ghost):
-    command = ("check", "--engine", "python")
+    command = ("check", "--engine", "python", "--verbose")
     assert "beyond the limit" in expect(0, *command, write_chain(tmp_path, gate(more=ghost), gate("F + 3")))
     expect(3, *command, write_chain(tmp_path, gate(more=ghost), gate("F")))
 

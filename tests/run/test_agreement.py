@@ -56,8 +56,9 @@ def agree(pyspec_command: Any, capfd: pytest.CaptureFixture[str]) -> Any:
         assert done.code == code
         assert unmeasured(result.to_json()) == unmeasured(done.json)
         Path("counts.txt").unlink(missing_ok=True)
-        printed = pyspec_command(line)
-        assert unmeasured(str(result)).split() == unmeasured(printed.out + printed.err).split()
+        printed = pyspec_command(f"{line} --verbose")
+        out = re.sub(r"  to draw it: .*\n", "", printed.out)  # only the command saves a counterexample unasked
+        assert unmeasured(str(result)).split() == unmeasured(out + printed.err).split()
         return result
 
     return compare

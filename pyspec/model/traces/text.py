@@ -282,14 +282,14 @@ def _find_queued(spec: core.Spec, action: core.Action, step: Step, before: State
     """The message that a step takes from a `fifo` channel or loses, with its sender and receiver."""
     channels = {var.name for var in spec.vars if var.kind == "channel"}
     taken = [one.var for one in action.body if isinstance(one, core.Assign) and one.var in channels]
-    receives = any(info.type.name == action.message and info.network == "fifo" for info in spec.messages)
-    if not taken or not (receives or action.fault == "lose"):
+    receives = any(isinstance(one, core.When) and one.purpose == "queued" for one in action.body)
+    if not taken or not (receives or action.fault == "lose") or message_of(list(step.args)):
         return None
     (_, first), (_, second), *_ = step.args
     ends = (second, first) if receives else (first, second)
     queues: Any = before.values()[taken[0]]
-    head = queues[ends][0]
-    return Rec(head._name, (*head._names, "from", "to"), (*head._values, *ends))
+    heads = (Rec(head._name, (*head._names, "from", "to"), (*head._values, *ends)) for head in queues[ends])
+    return next(heads, None)
 
 
 Shown = list[tuple[str, Value]]
