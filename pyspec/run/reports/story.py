@@ -36,7 +36,12 @@ KIND_WORDS = {
 #: The columns for names in the last line, which scripts read and which is therefore not wrapped.
 LAST_NAMES = 44
 #: How the notes begin that say only how a search went. A short report leaves them out.
-ROUTINE_NOTES = ("states that differ by a permutation", "no reduction by symmetry", "probability of a fingerprint")
+ROUTINE_NOTES = (
+    "states that differ by a permutation",
+    "no reduction by symmetry",
+    "probability of a fingerprint",
+    "the search went on",
+)
 STOPS = {
     "time": "the time budget (--max-seconds) ran out",
     "states": "the state budget (--max-states) ran out",
@@ -358,7 +363,8 @@ def _write_verdicts(out: Printer, report: Report) -> None:
             continue
         place = _name_failing_model(report) if found and prop == found["property"] else ""
         line = wrap(Line.assemble(property_line(prop, width, report["file"]), place))
-        out.print(abridge(line) if prop["verdict"] != "violated" and _has_violation(report) else line)
+        is_counted = "runs" in report or _has_violation(report)  # random runs decide nothing but a violation
+        out.print(abridge(line) if is_counted and prop["verdict"] != "violated" else line)
 
 
 def _has_violation(report: Report) -> bool:
