@@ -105,7 +105,7 @@ def test_flaws_are_searched_clean_of_every_property_whatever_was_asked(pyspec_co
 def test_random_runs_say_what_they_did_not_try(pyspec_command: Any) -> None:
     text = BROKEN.replace("invariant tidy: x <= 4\ninvariant unharmed: not harm", "liveness l: eventually x == 9")
     text = text.replace("violates unharmed", "violates small")
-    done = pyspec_command("simulate spec.pspec", text)
+    done = pyspec_command("simulate spec.pspec --verbose", text)
     assert done.code == exits.FAILED
     assert "Counterexample to small" in done.out
     assert "unknown (not tried: no run is infinite)" in done.out
