@@ -35,14 +35,17 @@ def load(source: Source, texts: files.Texts = files.DISK) -> core.Spec:
         with phase("parsing and checking types", Span(source.file)):
             return phases.elaborate(files.link(source, texts))
     except SpecError as wrong:
-        # File and syntax errors already have their hints, and a fix to a translation is of no use.
-        if isinstance(source, Translated) or wrong.diagnostics[0].code.startswith(("E00", "E01")):
+        # Errors of files already have their hints, and a fix to a translation is of no use.
+        if isinstance(source, Translated) or wrong.diagnostics[0].code.startswith("E00"):
             raise
+        from pyspec.lang.text.pasting import try_offered_lines
         from pyspec.lang.text.recovery import with_fixes
 
         def again(changed: Source) -> core.Spec:
             return phases.elaborate(files.link(changed, texts))
 
+        if wrong.diagnostics[0].code.startswith("E01"):
+            raise SpecError(try_offered_lines(source, wrong.diagnostics, again)) from None
         raise SpecError(with_fixes(source, wrong.diagnostics, again)) from None
     except RecursionError:
         raise error("E0105", "something here is nested too deeply", Span(source.file, 1, 1, 1, 1)) from None

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 
-from pyspec.base.diagnostics import SpecError
+from pyspec.base.codes import codes, whole
+from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.base.source import Source
 from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
@@ -28,18 +31,55 @@ def test_the_specification_itself_is_correct() -> None:
     assert lint(load_text(SPECIFICATION)) == []
 
 
-@pytest.mark.parametrize("entry", MISTAKES, ids=lambda entry: entry.partition("\n")[0])
-def test_an_error_and_its_message(entry: str) -> None:
+def read_entry(entry: str) -> tuple[str, int, str]:
+    """The wrong text, and the line and the words of its error."""
     _, _, rest = entry.rstrip("\n").partition("\n")
     change, _, expected = rest.rpartition("\n")
     right, _, wrong = change.partition("\n->\n")
     line, _, words = expected.partition(": ")
     assert f"\n{right}\n" in f"\n{SPECIFICATION}"
-    with pytest.raises(SpecError) as caught:
-        load_text(f"\n{SPECIFICATION}".replace(f"\n{right}\n", f"\n{plain(wrong)}\n", 1)[1:])
-    (found,) = caught.value.diagnostics
+    return f"\n{SPECIFICATION}".replace(f"\n{right}\n", f"\n{plain(wrong)}\n", 1)[1:], int(line), words
+
+
+def list_errors(text: str) -> Sequence[Diagnostic]:
+    try:
+        load_text(text)
+    except SpecError as wrong:
+        return wrong.diagnostics
+    return ()
+
+
+def paste_hint(text: str, error: Diagnostic) -> None:
+    """Does what a hint says, if it offers whole lines. They must have no error."""
+    offered = re.fullmatch(r"write (`[^`]+`(?: and(?:, below it,)? `[^`]+`)*)", error.hint or "")
+    pasted = re.findall("`(.*?)`", offered[1]) if offered else []
+    if not pasted or re.search(r"\b(TYPE|VALUE|DURATION)\b|\.\.\.", " ".join(pasted)):  # only a form
+        return
+    lines, first = text.split("\n"), error.span.line
+    indent = " " * (len(lines[first - 1]) - len(lines[first - 1].lstrip()))
+    inner = indent + "    " * pasted[0].endswith(":")
+    lines[first - 1 : first] = [indent + pasted[0], *(inner + line for line in pasted[1:])]
+    assert [one for one in list_errors("\n".join(lines)) if 0 <= one.span.line - first < len(pasted)] == []
+
+
+@pytest.mark.parametrize("entry", MISTAKES, ids=lambda entry: entry.partition("\n")[0])
+def test_an_error_and_its_message(entry: str) -> None:
+    text, line, words = read_entry(entry)
+    (found,) = list_errors(text)
     assert words in f"{found.message}; {found.hint}"
-    assert found.span.line == int(line)
+    assert found.span.line == line
+    paste_hint(text, found)
+
+
+def test_the_hints_for_the_examples_of_codes_can_be_pasted() -> None:
+    for text in (whole(code.wrong) for code in codes().values() if code.wrong):
+        for error in list_errors(text):
+            paste_hint(text, error)
+
+
+def test_a_line_that_has_another_error_is_not_offered_as_the_cure() -> None:
+    (found,) = list_errors("protocol p\nvar x: bool = false\naction flip:\n    x := 3\n")
+    assert str(found.hint).startswith("write `x = 3`; then one error is left: ")
 
 
 def test_parsing_a_long_text_in_windows_gives_the_same_errors(monkeypatch: pytest.MonkeyPatch) -> None:

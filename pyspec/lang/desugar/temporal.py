@@ -207,7 +207,7 @@ class _Formulas:
             inner = env.child()
             bind_all(left.binders, inner)
             self.formula(right, inner, False)
-            hint = f"write `{left.kind} x in S: (P leads to Q)`"
+            hint = f"add parentheses, as in `{left.kind} x in S: (P leads to Q)`"
             raise error("E0434", f"this `{left.kind}` ends before `leads to`", left.span, hint) from None
         return op("always", BOOL, e.span, op("implies", BOOL, e.span, first, goal))
 
