@@ -1,6 +1,7 @@
 """A result is about the files that it names: not about a namesake, and not about where a module lay before."""
 
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -108,3 +109,12 @@ def test_a_cached_answer_follows_the_place_of_a_module(tmp_path):
     assert "the 4 laws of lib.quorums" in run.check(path, engine="python").text
     copy_module("quorums", tmp_path)
     assert run.check(path, engine="python").checked == run.check(path, engine="python", cache=False).checked
+
+
+@pytest.mark.parametrize("command", [["show"], ["simulate", "--runs", "1", "--engine", "python"]])
+def test_a_command_for_one_file_overlooks_a_folder_of_its_name(
+    command: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("two_phase_commit").mkdir()
+    assert guarded([*command, "two_phase_commit"]) == 0

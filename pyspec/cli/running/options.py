@@ -87,9 +87,9 @@ def _options(*decorators: Decorate) -> Decorate:
     return apply
 
 
-def find_all(context: click.Context | None, parameter: click.Parameter | None, value: Any) -> Any:
+def find_all(context: click.Context | None, parameter: click.Parameter | None, value: Any, folders: bool = True) -> Any:
     """Resolves library names in a SPEC argument to paths (a click callback)."""
-    return _apply_tla_options(context, value, locate)
+    return _apply_tla_options(context, value, partial(locate, folders=folders))
 
 
 def _apply_tla_options(context: click.Context | None, value: Any, resolve: Callable[[str], str]) -> Any:
@@ -116,9 +116,9 @@ def _tla_options() -> Decorate:
     )
 
 
-def spec_argument() -> Decorate:
-    """The SPEC argument: one file, or a name of the library."""
-    return _options(click.argument("spec", metavar="SPEC", callback=find_all), _tla_options())
+def spec_argument(folders: bool = False) -> Decorate:
+    """The SPEC argument: one file, or a name of the library; with `folders` also a folder."""
+    return _options(click.argument("spec", metavar="SPEC", callback=partial(find_all, folders=folders)), _tla_options())
 
 
 def specs_argument(library: bool = True, required: bool = True) -> Decorate:
