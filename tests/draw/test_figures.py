@@ -186,3 +186,35 @@ def test_the_editor_finds_named_arguments_and_properties(tmp_path: Path, name: s
     answers, paths = opened(tmp_path, poll=PLAIN.replace("model", "invariant small: tally < 3\nmodel") + lines)
     *earlier, last = (use for use in answers.known(paths["poll"]).uses if use.name == name)
     assert last.span.line > PLAIN.count("\n") + 1 and last.home in [use.span for use in earlier if use.declares]
+
+
+SHARED_NODES = """protocol shared
+sort Node
+message Ask
+role Leader of Node:
+    action ask: send Ask
+role Voter of Node:
+    voted: bool = false
+    on Ask: voted = true
+scenario run:
+    stage "Voting"
+    a.ask
+    b.on_Ask
+    c.ask
+    c.on_Ask
+model ci: Node = {a, b, c, d}
+"""
+
+
+@pytest.mark.parametrize(
+    ("lanes", "titles"),
+    [
+        ("", ["Leader a", "Voter b", "Node c", "Node d"]),
+        ('    lane Voter "Acceptor"\n', ["Leader a", "Acceptor b", "Acceptor c", "Node d"]),
+    ],
+)
+def test_a_lane_is_named_after_the_role_that_acts_in_it(lanes: str, titles: list[str], tmp_path: Path) -> None:
+    path = tmp_path / "shared.pspec"
+    path.write_text(SHARED_NODES.replace("    stage", f"{lanes}    stage"))
+    chart: Any = draw_scenario(path, "run").content
+    assert [lane.title for lane in chart.lanes] == titles

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import io
 import itertools
+import re
 import shutil
 import subprocess
 import sys
@@ -31,6 +32,7 @@ from tests.draw.traces import FORGING, SPLIT, crashing, found, run
 from tests.library import library_path
 
 COLUMN = 8.5 / 2.54 * 72
+FORMULA = "∀ q₁ ∈ Qᵢ: |q₁| ≥ ⌈n/2⌉ ∧ 2ⁿ⁻¹ ∉ ℕ, v′ ≠ ⊥ after Δ"
 SIGNS = "".join(map(chr, range(33, 127)))
 
 
@@ -120,7 +122,7 @@ def test_the_font_has_what_is_called_printable() -> None:
 def test_names_stay_text_in_pdf() -> None:
     diagram = graph_of(SIGNS, "é λ")
     assert {SIGNS, "é ?"} <= set(extract_text(io.BytesIO(diagram.pdf())).splitlines())
-    assert diagram.unprintable("pdf") == diagram.unprintable("tikz") == "λ"
+    assert diagram.unprintable("pdf") == "λ"
 
 
 @pytest.mark.processes
@@ -130,9 +132,16 @@ def test_names_stay_text_in_tikz() -> None:
     assert graph_of("λ → ü").tikz().isascii()
 
 
+def test_tikz_has_mathematics() -> None:
+    assert graph_of(FORMULA).unprintable("tikz") == ""
+    assert tikz.escaped("Δ∈") == r"$\Delta$$\in$"
+    assert graph_of("ж").unprintable("tikz") == "ж"
+
+
 @pytest.mark.skipif(shutil.which("pdflatex") is None, reason="LaTeX is not on this machine")
 def test_latex_prints_tikz(figures: dict[str, draw.Diagram], tmp_path: Path) -> None:
     every = [graph_of(SIGNS[:47], SIGNS[47:], r"\end{tikzpicture}", "".join(tikz.SIGNS) + "éñç"), *figures.values()]
+    every += [graph_of("".join(tikz.MATH), FORMULA)]
     inputs = "".join(f"\\input{{{one.save(tmp_path / f'f{n}.tex').name}}}\\newpage\n" for n, one in enumerate(every))
     (tmp_path / "p.tex").write_text(
         rf"\documentclass{{article}}\usepackage{{tikz}}\begin{{document}}{inputs}\end{{document}}"
@@ -142,7 +151,8 @@ def test_latex_prints_tikz(figures: dict[str, draw.Diagram], tmp_path: Path) -> 
         pytest.skip("TikZ is not on this machine")
     assert done.returncode == 0 and b"Font Warning" not in done.stdout, done.stdout
     assert r"\end{tikzpicture}" in extract_text(tmp_path / "p.pdf", maxpages=1)
-    sizes = [one.size for page in extract_pages(tmp_path / "p.pdf") for one in leaves(page) if isinstance(one, LTChar)]
+    pages = extract_pages(tmp_path / "p.pdf", maxpages=len(every) - 1)  # the last has subscripts
+    sizes = [one.size for page in pages for one in leaves(page) if isinstance(one, LTChar)]
     assert min(sizes) >= 7
 
 
@@ -161,6 +171,17 @@ def test_a_figure_that_does_not_fit_says_what_helps(figures: dict[str, draw.Diag
     assert isinstance(chart, draw.Chart)
     high = str(draw.Diagram("high", dataclasses.replace(chart, rows=chart.rows * 4)).compact().misfit())
     assert "--fields" in high and "--width" not in high
+
+
+@pytest.mark.parametrize("copies", [2, 3, 4])
+def test_an_advised_width_makes_a_tall_chart_fit(figures: dict[str, draw.Diagram], copies: int) -> None:
+    chart = figures["14 steps"].content
+    assert isinstance(chart, draw.Chart)
+    tall = draw.Diagram("tall", dataclasses.replace(chart, rows=chart.rows * copies)).compact("3cm")
+    advice = str(tall.misfit())
+    assert "--fields" in advice
+    for width in re.findall(r"--width ([\d.]+cm)", advice):
+        assert tall.compact(width).misfit() is None
 
 
 @pytest.mark.processes

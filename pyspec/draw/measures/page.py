@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 import re
-from typing import Final
+from collections.abc import Callable
+from typing import Final, NamedTuple
 
 from pyspec.base.diagnostics import error
 
@@ -18,7 +19,8 @@ LEAST_TEXT: Final = 7.0
 POINTS: Final = 0.62
 #: What makes each kind of diagram smaller.
 SMALLER: Final = {
-    "chart": "show fewer variables with --fields, or use a smaller model (-m, -c)",
+    "chart": "show fewer variables with --fields, or only the steps that matter with --essential",
+    "figure": "show fewer variables with `show` or --fields, or only the state after each stage with --stages",
     "snapshot": "show fewer variables with `fields`",
     "graph": "project to fewer values with --by, and give them short names with `as`",
     "machine": "use a model that allows fewer transitions (-m, -c)",
@@ -36,21 +38,35 @@ def points(width: str | float) -> float:
     return size
 
 
-def misfit(kind: str, size: tuple[float, float], text: float, column: float | None) -> str | None:
-    """Why a diagram of this size, whose smallest text has `text` points, is not legible in its column; or None."""
+class PrintSize(NamedTuple):
+    """A drawing and its smallest text, in points."""
+
+    width: float
+    height: float
+    text: float
+
+    def scale_text(self, room: float) -> float:
+        """The size of the text once the drawing is scaled to a column."""
+        return self.text * min(room / self.width, TEXT_HEIGHT / self.height)
+
+
+def misfit(kind: str, size: PrintSize, column: float | None, measure: Callable[[float], PrintSize]) -> str | None:
+    """Why a diagram is not legible in its column, and what helps; None if it is. `measure` lays it out for a width."""
     room = column or points(COLUMN)
-    scaled = text * min(room / size[0], TEXT_HEIGHT / size[1])
-    if scaled >= LEAST_TEXT:
+    if size.scale_text(room) >= LEAST_TEXT:
         return None
-    helps = ["use --compact"] if column is None else []
-    if column is not None and size[0] * LEAST_TEXT / text > room:
-        needed = math.ceil(size[0] / CM * 10) / 10
-        where = "across both columns" if size[0] <= TEXT_WIDTH else "on a wider or rotated page"
-        helps.append(f"set it {where} with --width {needed}cm")
-    if column is not None and kind in SMALLER:
-        helps.append(SMALLER[kind])
+    helps = ["use --compact"] if column is None else [_advise_width(size, room, measure), SMALLER.get(kind)]
     return (
-        f"it measures {size[0] / CM:.1f} × {size[1] / CM:.1f} cm, so in a column of {room / CM:.1f} × "
-        f"{TEXT_HEIGHT / CM:.0f} cm its text has {math.floor(scaled * 10) / 10} pt; "
-        + (", or ".join(helps) or f"a larger --width than {room / CM:.1f}cm may make it shorter")
+        f"it measures {size.width / CM:.1f} × {size.height / CM:.1f} cm, so in a column of {room / CM:.1f} × "
+        f"{TEXT_HEIGHT / CM:.0f} cm its text has {math.floor(size.scale_text(room) * 10) / 10} pt; "
+        + (", or ".join(filter(None, helps)) or "no width makes it fit")
     )
+
+
+def _advise_width(size: PrintSize, room: float, measure: Callable[[float], PrintSize]) -> str | None:
+    """A width at which the diagram does fit. A tall one may, since fewer of its lines are wrapped."""
+    for width in sorted((math.ceil(size.width / CM * 10) / 10 * CM, TEXT_WIDTH)):
+        if width > room and measure(width).scale_text(width) >= LEAST_TEXT:
+            where = "across both columns" if width <= TEXT_WIDTH else "on a wider or rotated page"
+            return f"set it {where} with --width {width / CM:.1f}cm"
+    return None

@@ -20,9 +20,25 @@ SIGNS: Final = {
     "^": r"\textasciicircum{}", "~": r"\textasciitilde{}", "<": "$<$", ">": "$>$",
     "|": "$|$", '"': r"{\ttfamily\char34}", "`": r"\`{}", "\xa0": "~", "…": r"\dots{}", "–": "{--}",
     "—": "{---}", "‘": "{`}", "’": "{'}", "“": "{``}", "”": "{''}", "ß": r"\ss{}", "ø": r"\o{}", "Ø": r"\O{}",
-    "æ": r"\ae{}", "Æ": r"\AE{}", "ł": r"\l{}", "Ł": r"\L{}", "→": r"$\rightarrow$", "×": r"$\times$",
-    "·": r"$\cdot$", "≤": r"$\leq$", "≥": r"$\geq$", "≠": r"$\neq$",
+    "æ": r"\ae{}", "Æ": r"\AE{}", "ł": r"\l{}", "Ł": r"\L{}", "−": "$-$", "′": "$'$",
 }  # fmt: skip
+#: Mathematical signs, with their commands in plain LaTeX.
+MATH: Final = {
+    "→": "rightarrow", "←": "leftarrow", "↔": "leftrightarrow", "⇒": "Rightarrow", "⇐": "Leftarrow",
+    "⇔": "Leftrightarrow", "↦": "mapsto", "↑": "uparrow", "↓": "downarrow", "×": "times", "·": "cdot", "±": "pm",
+    "÷": "div", "∘": "circ", "⊕": "oplus", "≤": "leq", "≥": "geq", "≠": "neq", "≈": "approx", "≡": "equiv", "≺": "prec",
+    "≻": "succ", "⪯": "preceq", "⪰": "succeq", "≪": "ll", "≫": "gg", "∈": "in", "∉": "notin", "∋": "ni", "⊂": "subset",
+    "⊃": "supset", "⊆": "subseteq", "⊇": "supseteq", "⊑": "sqsubseteq", "⊒": "sqsupseteq", "∪": "cup", "∩": "cap",
+    "⊔": "sqcup", "⊓": "sqcap", "∖": "setminus", "∅": "emptyset", "∀": "forall", "∃": "exists", "¬": "neg",
+    "∧": "wedge", "∨": "vee", "⊥": "bot", "⊤": "top", "⊢": "vdash", "⊨": "models", "∞": "infty", "∑": "Sigma",
+    "√": "surd", "ℓ": "ell", "⌊": "lfloor", "⌋": "rfloor", "⌈": "lceil", "⌉": "rceil", "⟨": "langle", "⟩": "rangle",
+    "◇": "diamondsuit", "ε": "varepsilon", "ϵ": "epsilon", "φ": "varphi", "ϕ": "phi", "λ": "lambda", "Λ": "Lambda",
+    # The other Greek letters, but for those that look like Latin ones, which have no command.
+    **{sign: unicodedata.name(sign).split()[-1].lower() for sign in "αβγδζηθικμνξπρστυχψω"},
+    **{sign: unicodedata.name(sign).split()[-1].title() for sign in "ΓΔΘΞΠΣΥΦΨΩ"},
+}  # fmt: skip
+#: How a character is set that Unicode derives from another: `₁`, `ⁿ`, `ℕ`.
+VARIANTS: Final = {"<sub>": r"$_{\mbox{\tiny %s}}$", "<super>": r"$^{\mbox{\tiny %s}}$", "<font>": r"\textbf{%s}"}
 #: Combining characters and their accent commands.
 ACCENTS: Final = dict(zip("\u0300\u0301\u0302\u0303\u0304\u0306\u0307\u0308\u030a\u030b\u030c\u0327", "`'^~=u.\"rHvc"))
 ANCHORS: Final = {"start": "base west", "middle": "base", "end": "base east"}
@@ -50,7 +66,7 @@ def tikz(scene: sc.Scene, dark: bool = False) -> str:
 
 
 def escaped(text: str) -> str:
-    """TeX that prints a text literally."""
+    """TeX that prints a text literally. Mathematics is written in Unicode, so that a label suits SVG too."""
     return "".join(_character(one) or "{?}" for one in unicodedata.normalize("NFC", text))
 
 
@@ -62,6 +78,11 @@ def printable(character: str) -> bool:
 def _character(character: str) -> str | None:
     if character in SIGNS or " " <= character <= "~":
         return SIGNS.get(character, character)
+    if character in MATH:
+        return f"$\\{MATH[character]}$"
+    variant = unicodedata.decomposition(character).partition(" ")[0]
+    if variant in VARIANTS:
+        return VARIANTS[variant] % escaped(unicodedata.normalize("NFKC", character))
     letter, *marks = list(unicodedata.normalize("NFD", character))
     if letter.isascii() and letter.isalpha() and len(marks) == 1 and marks[0] in ACCENTS:
         return f"\\{ACCENTS[marks[0]]}{{{letter}}}"

@@ -149,7 +149,8 @@ def print_notes(picture: Diagram, form: str | None) -> Iterator[str]:
     if (for_print or (picture.column is not None and form in IMAGES)) and (why := picture.misfit()):
         yield f"does not fit: {why}"
     if for_print and (missing := picture.unprintable(str(form))):
-        yield f"the font lacks {missing!r}, so `?` is written instead; SVG has all characters"
+        others = "SVG has all characters" + (", and TikZ has mathematics" if form == "pdf" else "")
+        yield f"the font lacks {missing!r}, so `?` is written instead; {others}"
 
 
 def _status(path: Path, content: bytes) -> str:
