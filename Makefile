@@ -43,9 +43,9 @@ setup:           ## make .venv with all pinned dependencies for development (rep
 setup-commands:
 	@sh .ci/setup diagrams
 
-# For the tests of notebooks, and those in a browser, which use the system's Chromium.
+# For the tests of notebooks.
 setup-nightly: setup
-	@$(PYTHON_BIN) -c 'import IPython, playwright' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock ipython playwright
+	@$(PYTHON_BIN) -c 'import IPython' 2>/dev/null || $(PYTHON_BIN) -m pip --quiet --disable-pip-version-check install -c requirements.lock ipython
 
 verify: setup-commands ## `pyspec verify` on a new project of Paxos, and a test of its implementation; PROTOCOL=mysql chooses another
 	@rm -rf .pyspec/verify && mkdir -p .pyspec/verify
@@ -58,7 +58,7 @@ check: setup-commands ## check every specification (models named ci...) and run 
 test: setup lint ## lint, types and the quick tests
 	@$(PYTEST) -n $(WORKERS) --dist worksteal $(PYTEST_FLAGS) -m "not long and not slow and not bench$(REDIS)"
 
-test-long: setup ## the costly tests, and those that need a compiler, a solver, processes, mutants or the library
+test-long: setup ## the costly tests, and those that need a compiler, a solver, processes, a browser, mutants or the library
 	@$(PYTEST) -n $(WORKERS) --dist worksteal $(PYTEST_FLAGS) -m "long and not slow and not bench$(REDIS)"
 
 test-installed: setup ## the manual, the examples and the checks of users' code, against the installed wheel
@@ -86,7 +86,7 @@ bench: setup     ## measure the engines against baselines; writes docs/performan
 	@$(PYTEST) -m bench tests/bench
 
 nightly: setup   ## tonight's tenth of all flaws, proofs and tests, with the slow ones and new seeds; SHARD=1/1 runs them all
-	@sh .ci/redis-tools
+	@sh .ci/tools
 	@bash .ci/parts SHARD=$(TONIGHT) NIGHT=$(NIGHT) $(addprefix nightly-,$(call if_tonight,docs,5) flaws larger published proofs installed \
 	  $(call if_tonight,newest,6) tests $(call if_tonight,mutants,8 9 10))
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 #: The marks for what makes a test costly; pyproject.toml describes each.
-NEEDS = {"compiler", "solver", "processes", "mutants", "library"}
+NEEDS = {"compiler", "solver", "processes", "browser", "mutants", "library"}
 #: The names of the short list that select nothing. A test reports them: an error here would end the whole run.
 STALE_NAMES = pytest.StashKey[list[str]]()
 

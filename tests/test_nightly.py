@@ -67,7 +67,7 @@ PROVIDED_BY = {
     "solver": "cvc5",  # a parameter, z3 or cvc5
     "ziglang": "ziglang",
     "needs the extra `compiler`": "ziglang",
-    "playwright.sync_api": "playwright",
+    "playwright.sync_api": "setup",
     "IPython.core.interactiveshell": "ipython",
     "traitlets.config": "ipython",
     "pymysql": "pymysql",

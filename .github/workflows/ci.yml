@@ -13,7 +13,7 @@ jobs:
         with: {fetch-depth: 0} # the compatibility tests read earlier releases
       - uses: actions/setup-python@v6
         with: {python-version: "3.15"}
-      - run: sudo sh .ci/redis-tools
+      - run: sudo sh .ci/tools
       - run: make ${{ matrix.target }}
   wheel:
     runs-on: ubuntu-latest

@@ -62,7 +62,7 @@ jobs:
       - name: optional Python packages and the editor extension
         run: |
           make setup
-          .venv/bin/python -m pip install --quiet -c requirements.lock cvc5 ziglang playwright ipython pymysql immutables
+          .venv/bin/python -m pip install --quiet -c requirements.lock cvc5 ziglang ipython pymysql immutables
           .venv/bin/python -m uv pip install --quiet --no-deps -r docs/examples/libraries/requirements.txt
           npm --prefix docs/editors/vscode run vsix
           npm --prefix /opt/node install redlock@5.0.0-beta.2 ioredis

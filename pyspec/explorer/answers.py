@@ -1,10 +1,14 @@
-"""Handles the page's commands: runs each on the session and returns the HTML fragments to update."""
+"""Answers the page. A command comes with the place that it is for, and its response has the next place.
+
+So the page holds the run, and all that is kept here can be made again.
+"""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import lru_cache
 from pathlib import Path, PurePath
 from threading import Lock
 from typing import Any, Final
@@ -20,100 +24,164 @@ from pyspec.draw.output.layout import NoGraphviz
 from pyspec.explorer import views
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.html import Html, join, tag
+from pyspec.explorer.machines import StateDiagrams, find_marks
+from pyspec.explorer.runs import Runs
+from pyspec.explorer.searching import Searcher
 from pyspec.explorer.session import Session
+from pyspec.explorer.unfolding import Unfolding
+from pyspec.lang import core
 from pyspec.model.data.errors import EvaluationError
 from pyspec.native.search.classes import NoClasses
 
 Asked = dict[str, Any]
 Answer = dict[str, Any]
-LONGEST_CHART = LONGEST_LINK = 300
+LONGEST_CHART = 300
+MOST_TABS = 16
+#: These mean something only in the text that the page has shown.
+BY_NUMBER: Final = frozenset({"take", "start", "unfold", "way"})
+USER_ERRORS: Final = (WalkError, SpecError, EvaluationError, NoClasses, NoGraphviz, OSError)
+
+
+@dataclass
+class Tab:
+    """The work that goes on for one page: its search, and its graph with what that was drawn for."""
+
+    searcher: Searcher
+    graph: tuple[object, Unfolding] | None = None
 
 
 class Answers:
-    """Runs the commands of one browser tab, one at a time."""
+    """Runs the commands of all pages. Each page sends one at a time, apart from `progress`, `stop` and `machines`."""
 
-    def __init__(self, session: Session) -> None:
-        self.session = session
-        self.verbs = dict(VERBS)
-        self._lock = Lock()
+    def __init__(self, first: Session) -> None:
+        self.runs = Runs(first)
+        self.verbs = {**VERBS, "arrow": self._show_arrow}
+        self.verbs |= {"unfold": self._unfold, "way": self._go_to_node, "save_graph": self._save_graph}
+        self._find_tab = lru_cache(MOST_TABS)(lambda name: Tab(replace(first.searcher)))
+        self._diagrams: StateDiagrams | None = None
+        self._drawing = Lock()
 
     def answer(self, verb: str, asked: Asked) -> Answer | None:
-        """Runs a command and returns the response; None for an unknown command. An error changes nothing."""
+        """Runs a command and returns the response; None for an unknown command."""
+        searcher = self._get_tab(asked).searcher
         if verb == "progress":
-            return {"distinct": self.session.searcher.distinct}
+            return {"distinct": searcher.distinct}
         if verb == "stop":
-            self.session.searcher.stop()
+            searcher.stop()
             return {}
+        if verb == "machines":
+            diagrams = self.draw_machines()
+            return {"machines": diagrams.html, "edition": diagrams.loaded.edition}
         if verb not in self.verbs:
             return None
-        with self._lock:
-            if verb != "look":
-                self.session.said = ""
-            try:
-                more = self.verbs[verb](self.session, asked) or {}
-            except (WalkError, SpecError, EvaluationError, NoClasses, NoGraphviz, OSError) as wrong:
-                return {"wrong": views.wrong(wrong, str(asked.get("text", ""))), "say": join(_plain(wrong))}
-            except KeyError, TypeError, ValueError:
-                return {"wrong": tag("p", "the page sent an invalid request"), "say": "invalid request"}
-            return {**self.look(asked), **more}
+        place = str(asked.get("place") or "")
+        self.runs.reload(even_if_unchanged=verb == "reload")
+        try:
+            session = self.runs.open(place, searcher)
+        except USER_ERRORS as wrong:
+            return {**self.look(self.runs.first.another(searcher), asked), "wrong": views.wrong(wrong)}
+        try:
+            if verb in BY_NUMBER and place and not self.runs.is_current(place):
+                raise WalkError("the specification has just changed, so nothing was done: choose again")
+            result = self.verbs[verb](session, asked)
+        except USER_ERRORS as wrong:
+            result = {"wrong": views.wrong(wrong, str(asked.get("text", "")))}
+        except KeyError, TypeError, ValueError:
+            result = {"wrong": tag("p", "the page sent an invalid request")}
+        return {**self.look(session, asked), **(result if isinstance(result, dict) else {})}
 
-    def look(self, asked: Asked) -> Answer:
-        """Renders everything that the page shows for the current position."""
-        session, path = self.session, self.session.path
+    def look(self, session: Session, asked: Asked) -> Answer:
+        """Renders everything that the page shows for a position."""
+        path, words = session.path, str(asked.get("filter") or "")
         room = min(max(float(asked.get("room") or 860), 240), 1400)
         parts = {
             "instance": views.instance_bar(session),
+            "outcome": join(self.runs.warn(session), views.outcome(session)),
             "diagram": views.diagram(session, room),
             "state": views.state(session),
-            "moves": views.moves(session, str(asked.get("filter") or "")),
+            "starts": views.starts(session, words),
+            "moves": views.moves(session, words),
             "path": views.path(session),
             "here": views.here(session),
-            "marks": views.marks(session),
+            "answer": views.value(session, str(asked["watch"])) if asked.get("watch") else "",
             "properties": views.properties(session),
             "scenarios": views.scenarios(session),
             "chooser": views.chooser(session),
+            "chart": draw_chart(session) if asked.get("view") == "chart" else "",
+            "graph": self._draw_graph(session, asked) if asked.get("view") == "graph" and asked.get("by") else "",
         }
-        if asked.get("view") == "chart":
-            parts["chart"] = draw_chart(session)
-        elif asked.get("view") == "graph" and session.graph is not None:
-            session.graph.stand([session.graph.machine.state(state.values()) for state in session.trace().states()])
-            parts["graph"] = views.graph(session.graph)
-        try:
-            place = session.place if path.at <= LONGEST_LINK else ""
-        except WalkError:
-            place = ""
         return {
             "parts": parts,
+            "marks": find_marks(path),
             "title": session.spec.name,
             "about": session.spec.doc or "",
+            "edition": self.runs.loaded.edition,
             "position": views.position(session),
-            "say": join(views.position(session), ". ", session.said),
-            "place": place,
+            "said": views.said(session),
+            "place": self.runs.keep(session),
             "at": path.at,
             "last": len(path.steps) - 1,
         }
 
+    def draw_machines(self) -> StateDiagrams:
+        """The state diagrams of the latest text."""
+        with self._drawing:
+            if self._diagrams is None or self._diagrams.loaded.edition != self.runs.loaded.edition:
+                self._diagrams = StateDiagrams(self.runs.loaded, self.runs.first.choice)
+            return self._diagrams
 
-def _plain(wrong: Exception) -> str:
-    return wrong.diagnostics[0].message if isinstance(wrong, SpecError) else str(wrong)
+    def _show_arrow(self, session: Session, asked: Asked) -> None:
+        self.draw_machines().show_arrow(session, str(asked["link"]))
+
+    def _get_tab(self, asked: Asked) -> Tab:
+        return self._find_tab(str(asked.get("tab")))
+
+    def _find_graph(self, session: Session, asked: Asked) -> Unfolding:
+        """The graph of the page's expression. It starts again whenever the text or the instance is another."""
+        if not asked.get("by"):
+            raise WalkError("there is no graph yet")
+        tab, subject = self._get_tab(asked), (session.loaded.edition, session.choice, asked["by"])
+        if tab.graph is None or tab.graph[0] != subject:
+            tab.graph = subject, session.draw(str(asked["by"]))
+        return tab.graph[1]
+
+    def _draw_graph(self, session: Session, asked: Asked) -> Html:
+        try:
+            graph = self._find_graph(session, asked)
+        except USER_ERRORS as wrong:
+            return views.wrong(wrong)
+        graph.stand([graph.machine.state(state.values()) for state in session.trace().states()])
+        return views.graph(graph)
+
+    def _unfold(self, session: Session, asked: Asked) -> None:
+        graph = self._find_graph(session, asked)
+        if "number" in asked:
+            graph.unfold(_read_node(graph, asked))
+        else:
+            graph.unfold_all()
+        session.said = graph.about()
+
+    def _go_to_node(self, session: Session, asked: Asked) -> None:
+        graph = self._find_graph(session, asked)
+        trace = graph.trace_to(_read_node(graph, asked))
+        session.path.follow(trace)
+        session.forth(len(trace))
+
+    def _save_graph(self, session: Session, asked: Asked) -> Answer:
+        drawing = svg.svg(views.scene(self._find_graph(session, asked)))
+        return {"file": drawing, "name": f"{session.spec.name}-graph.svg"}
 
 
 # -------------------------------------------------------------------------------------------------- verbs
 
 
-def read_choice(asked: Asked) -> Choice:
+def read_choice(spec: core.Spec, asked: Asked) -> Choice:
     """The choice in the fields of `views.choice_fields`. Raises WalkError."""
     words = str(asked["consts"]).replace(",", " ").split()
     if any("=" not in word for word in words):
         raise WalkError("write overrides as NAME=VALUE, separated by spaces")
     consts = tuple((name, value) for name, _, value in (word.partition("=") for word in words))
-    return Choice(asked.get("model") or None, consts, tuple(map(str, asked["flaws"])))
-
-
-def _ask(session: Session, asked: Asked) -> Answer:
-    answer = session.ask(asked["text"])
-    lines = tag("ul", [tag("li", line) for line in answer.because]) if answer.because else None
-    return {"answer": tag("div", tag("strong", answer.text), lines), "say": join(answer.text)}
+    return Choice(asked.get("model") or None, consts, tuple(map(str, asked["flaws"]))).for_flaws(spec)
 
 
 def _open(session: Session, asked: Asked) -> None:
@@ -155,84 +223,51 @@ def _chart(session: Session) -> Diagram:
     return message_chart(session.path.trace(whole=len(session.path.steps) - 1 <= LONGEST_CHART))
 
 
-def _graph(session: Session, asked: Asked) -> None:
-    session.draw(asked["text"])
-
-
-def _unfold(session: Session, asked: Asked) -> None:
-    if session.graph is None:
-        raise WalkError("there is no graph yet")
-    if "number" in asked:
-        session.graph.unfold(_index(session, asked))
-    else:
-        session.graph.unfold_all()
-    session.said = session.graph.about()
-
-
-def _index(session: Session, asked: Asked) -> int:
+def _read_node(graph: Unfolding, asked: Asked) -> int:
     number = int(asked["number"])
-    if session.graph is None or not 0 <= number < len(session.graph.parts):
+    if not 0 <= number < len(graph.parts):
         raise WalkError("this node belongs to another graph")
     return number
-
-
-def _go_to_node(session: Session, asked: Asked) -> None:
-    number = _index(session, asked)
-    assert session.graph is not None
-    trace, graph = session.graph.trace_to(number), session.graph
-    session.path.follow(trace)
-    session.forth(len(trace))
-    session.graph = graph
 
 
 def _save(session: Session, asked: Asked) -> Answer:
     """The name and content of a file for the page to download."""
     kind, name = str(asked["kind"]), session.spec.name
     made: dict[str, Callable[[], str]] = {
-        "trace.json": lambda: json.dumps(session.trace().to_json(), indent=2),
-        "trace.txt": lambda: session.trace().text() + "\n",
-        "scenario.pspec": lambda: session.to_scenario(str(asked["name"])),
+        "trace.json": lambda: json.dumps(session.to_json(), indent=2),
+        "trace.txt": lambda: session.path.trace(whole=True).text() + "\n",
+        "scenario.pspec": lambda: session.another().forth(len(session.path.steps)).to_scenario(str(asked["name"])),
         "state.svg": lambda: session.diagram().svg(),
         "chart.svg": lambda: _chart(session).svg(),
         "chart.mmd": lambda: _chart(session).mermaid(),
-        "graph.svg": lambda: svg.svg(views.scene(session.graph)) if session.graph else "",
     }
     if kind not in made:
         raise WalkError(f"cannot save as {kind}")
     return {"file": made[kind](), "name": f"{name}-{kind}"}
 
 
-def _unmark(session: Session, asked: Asked) -> None:
-    session.marks.pop(str(asked["name"]), None)
+def _reload(session: Session, asked: Asked) -> None:
+    """Each command reloads a changed file. This one also says when nothing has changed."""
+    session.said = session.said or "the file was read again"
 
 
-VERBS: Final[dict[str, Callable[[Session, Asked], Answer | None]]] = {
+#: A command changes a session. It may return a dict, with more fields for the response.
+VERBS: Final[dict[str, Callable[[Session, Asked], object]]] = {
     "look": lambda session, asked: None,
-    "take": lambda session, asked: _done(session.take(int(asked["number"]))),
-    "back": lambda session, asked: _done(session.back()),
-    "forth": lambda session, asked: _done(session.forth()),
-    "goto": lambda session, asked: _done(session.goto(int(asked["number"]))),
-    "start": lambda session, asked: _done(session.start(int(asked.get("number", 1)))),
-    "random": lambda session, asked: _done(session.random()),
-    "reload": lambda session, asked: _done(session.reload()),
-    "find": lambda session, asked: _done(session.find(str(asked["text"]))),
-    "go": lambda session, asked: _done(session.go(str(asked["name"]))),
-    "flaw": lambda session, asked: _done(session.show_flaw(str(asked["name"]))),
-    "scenario": lambda session, asked: _done(session.show_scenario(str(asked["name"]))),
-    "restore": lambda session, asked: _done(session.restore(str(asked["place"]))),
-    "mark": lambda session, asked: _done(session.mark(str(asked["name"]))),
-    "unmark": _unmark,
-    "ask": _ask,
-    "choose": lambda session, asked: _done(session.choose(read_choice(asked))),
-    "unflaw": lambda session, asked: _done(session.choose(replace(session.choice, flaws=()))),
+    "take": lambda session, asked: session.take(int(asked["number"])),
+    "back": lambda session, asked: session.back(),
+    "forth": lambda session, asked: session.forth(),
+    "goto": lambda session, asked: session.goto(int(asked["number"])),
+    "start": lambda session, asked: session.start(int(asked["number"])),
+    "random": lambda session, asked: session.random(),
+    "reload": _reload,
+    "find": lambda session, asked: session.find(str(asked["text"])),
+    "go": lambda session, asked: session.go(str(asked["name"])),
+    "flaw": lambda session, asked: session.show_flaw(str(asked["name"])),
+    "scenario": lambda session, asked: session.show_scenario(str(asked["name"])),
+    "choose": lambda session, asked: session.switch(read_choice(session.spec, asked)),
+    "unflaw": lambda session, asked: session.switch(replace(session.choice, flaws=())),
     "open": _open,
     "log": _log,
-    "graph": _graph,
-    "unfold": _unfold,
-    "way": _go_to_node,
     "save": _save,
 }
-
-
-def _done(session: Session) -> None:
-    """Discards the result of a command that only moves the session."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 import webbrowser
 
@@ -24,7 +25,7 @@ from pyspec.run.search.source import source_of
 @click.option("--scenario", metavar="NAME", help="Open the run of a scenario, in the scenario's own model.")
 @click.option("--log", "logs", multiple=True, metavar="FILE", help="Open a program's log, validated against SPEC.")
 @click.option("--map", "mapping", metavar="MAP.toml", help="The mapping from the log's events to actions.")
-@click.option("--at", "place", metavar="PLACE", help="Open at a saved position: the part of a page link after `&`.")
+@click.option("--at", "place", metavar="LINK", help="Open the run of a link from an earlier session.")
 @click.option("--port", type=click.IntRange(0, 65535), default=0, help="Default: a free port.")
 @click.option("--browser/--no-browser", default=None, help="Open the page. Default: if there is a display.")
 @click.option("--site", metavar="DIR", help="Write the page as a static site, which runs in the reader's browser.")
@@ -72,8 +73,11 @@ def command(
         raise click.UsageError("--pyodide needs --site")
     if scenario is not None and (model or consts or trace or logs or place):
         raise click.UsageError("a scenario has its own model and run; leave out -m, -c, --trace, --log and --at")
+    again = shlex.join(["pyspec", "explore", str(spec)])
     spec = source_of(spec).fit("roomy")
     session = Session(read(spec), Choice(model, consts, flaws))
+    if flaws and model is None:
+        session.choose(session.choice.for_flaws(session.spec))
     show_warnings(report_warnings_aside(spec, model, consts))
     code = RunResult(report_omissions(make_console(stderr=True), spec)).exit_code
     try:
@@ -88,7 +92,7 @@ def command(
     except WalkError as wrong:
         raise click.UsageError(str(wrong)) from None
     try:
-        server = Explorer(session, port)
+        server = Explorer(session, port, again)
     except OSError as wrong:
         raise click.UsageError(f"port {port} cannot be used: {wrong.strerror}") from None
     with server:

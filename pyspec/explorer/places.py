@@ -1,98 +1,102 @@
-"""Encodes a position in the explorer as text for a link: the instance, and the path as a list of step numbers."""
+"""The text of a link: an instance, a whole run of it, and a position on that run."""
 
 from __future__ import annotations
 
+import json
 import zlib
-from dataclasses import dataclass
-from itertools import chain, combinations, islice
+from base64 import urlsafe_b64decode, urlsafe_b64encode
+from dataclasses import astuple, dataclass
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
-from pyspec.check.earlier_runs import convert_run, make_earlier_instance
-from pyspec.check.walker import Walk, WalkError
+from pyspec.check.walker import WalkError
 from pyspec.explorer.choice import Choice
-from pyspec.explorer.searching import Searcher
-from pyspec.model.data.state import State
+from pyspec.explorer.named_steps import Fact, NamedStep
 
-#: The format version (docs/formats.md). Only a position on finer ticks needs it; a link without `v=` has version 1.
-FORM = 2
-#: How many sets of variables `find_gained` tries. Each has a chance of 1 in 2**32 to match by accident.
-MAX_GUESSES = 20_000
+#: The format version (docs/formats.md). A link without `v=` has version 1.
+FORM = 3
+MOST_BYTES = 64 << 20  # of an unpacked run
+
+
+class Violation(NamedTuple):
+    """What a run is a counterexample of: `Failing` with its `params` as JSON, and the start of its loop."""
+
+    name: str
+    params: list[Any]
+    stuck: list[str]
+    loop_start: int | None
 
 
 @dataclass(frozen=True)
 class Place:
-    """A position in a specification. `numbers` come from `Walk.numbers`. `check` is a fingerprint of the state, to
-    detect a changed specification."""
+    """A position on a run. `check` is the fingerprint of the run's last state, and `edition` that of the text.
+
+    Versions 1 and 2 have `numbers` in place of `steps`: the index of each step among those that are enabled.
+    """
 
     choice: Choice
-    numbers: tuple[int, ...] = (0,)
+    steps: tuple[NamedStep, ...] = ()
+    at: int = 0
+    violation: Violation | None = None
     check: str = ""
+    edition: str = ""
     ticks_per_unit: int = 1
+    numbers: tuple[int, ...] = ()
 
     def text(self) -> str:
-        """The position as a URL query string."""
+        """The place as a URL query string, which ends with the position."""
         chosen = self.choice
-        pairs = [("m", chosen.model), ("s", chosen.shows), ("n", chosen.scenario)]
-        pairs += [("c", f"{name}={value}") for name, value in chosen.consts] + [("f", flaw) for flaw in chosen.flaws]
-        pairs += [("p", ".".join(map(str, self.numbers))), ("k", self.check)]
-        if self.ticks_per_unit > 1:
-            pairs += [("v", str(FORM)), ("u", str(self.ticks_per_unit))]
+        run = json.dumps([[astuple(step) for step in self.steps], self.violation], separators=(",", ":"))
+        pairs = [("v", str(FORM)), ("m", chosen.model), ("n", chosen.scenario), ("d", chosen.machine)]
+        pairs += [("c", f"{name}={value}") for name, value in chosen.consts]
+        pairs += [("f", flaw) for flaw in chosen.flaws] + [("s", flaw) for flaw in chosen.shows]
+        pairs += [("u", str(self.ticks_per_unit) if self.ticks_per_unit > 1 else None)]
+        pairs += [("r", urlsafe_b64encode(zlib.compress(run.encode())).decode().rstrip("="))]
+        pairs += [("k", self.check), ("e", self.edition), ("at", str(self.at))]
         return urlencode([(key, value) for key, value in pairs if value])
 
 
 def place_of(text: str) -> Place:
-    """Parses a position. Raises WalkError if the text is not valid."""
-    pairs = parse_qsl(text.strip().lstrip("#?"))
+    """Parses a place, or a whole link. Raises WalkError if the text is not valid."""
+    pairs = parse_qsl(text.strip().rpartition("#")[2].lstrip("?"))
     one = dict(pairs)
-    if one.get("v", "1") not in ("1", str(FORM)):
+    if one.get("v", "1") not in map(str, range(1, FORM + 1)):
         raise WalkError("this link is from a later version of pyspec")
-    path = one.get("p", "0").split(".")
-    ticks = one.get("u", "1")
-    consts = [value.partition("=") for key, value in pairs if key == "c"]
-    if not all(part.isdecimal() and len(part) < 10 for part in (*path, ticks)) or not all(
-        name for name, _, _ in consts
-    ):
-        raise WalkError("this link has no valid position")
-    given = tuple((name, value) for name, _, value in consts)
-    flaws = tuple(value for key, value in pairs if key == "f")
-    choice = Choice(one.get("m"), given, flaws, one.get("s"), one.get("n"))
-    return Place(choice, tuple(map(int, path)), one.get("k", ""), int(ticks))
+    if "held" in one:
+        raise WalkError("this run came from a log or a recorded trace, which a link cannot hold: open that again")
 
+    def list_values(key: str) -> tuple[str, ...]:
+        return tuple(value for name, value in pairs if name == key)
 
-def follow_earlier_place(path: Walk, wanted: Place) -> bool:
-    """Moves a path to a position whose numbers count the steps that 0.5.0 gave to processes, if it is such a one."""
-    instance = make_earlier_instance(path.written)
-    if instance is None:
-        return False
-    earlier = Walk(instance, Searcher())
-    earlier.use_ticks(wanted.ticks_per_unit)
+    consts = tuple(value.partition("=")[::2] for value in list_values("c"))
+    choice = Choice(one.get("m"), consts, list_values("f"), list_values("s"), one.get("n"), one.get("d"))
     try:
-        earlier.along(list(wanted.numbers))
-    except WalkError:
-        return False
-    # A link does not name its release. Only the fingerprint shows that its numbers were meant in this way.
-    if wanted.check != fingerprint(earlier.state):
-        return False
-    run = convert_run(earlier.trace(), path.instance)
-    if run is not None:
-        path.follow(run)
-        path.go_to(len(run))
-    return run is not None
+        ticks, check = _read_number(one.get("u", "1")), one.get("k", "")
+        if one.get("v") != str(FORM):
+            numbers = tuple(map(_read_number, one.get("p", "0").split(".")))
+            return Place(choice, check=check, ticks_per_unit=ticks, numbers=numbers)
+        steps, violation = _unpack(one["r"])
+        return Place(choice, steps, _read_number(one.get("at", "0")), violation, check, one.get("e", ""), ticks)
+    except ValueError, TypeError, LookupError, RecursionError, zlib.error:
+        raise WalkError("this link has no valid position; was it cut off?") from None
 
 
-def fingerprint(state: object) -> str:
-    """A short checksum of a state that is the same in every process."""
-    return f"{zlib.crc32(str(state).encode(errors='replace')):08x}"
+def _read_number(text: str) -> int:
+    if not text.isdecimal():
+        raise ValueError
+    return int(text)
 
 
-def find_gained(state: State, check: str) -> tuple[str, ...] | None:
-    """The fewest variables without which a state has this fingerprint; None if no such variables are found.
-
-    A link does not list its variables, and the specification may have gained some since it was made.
-    """
-    rows = {name: f"{name} = {value}" for name, value in state.rows()}
-    guesses = chain.from_iterable(combinations(rows, count) for count in range(1, len(rows)))
-    for gained in islice(guesses, MAX_GUESSES):
-        if fingerprint("\n".join(row for name, row in rows.items() if name not in gained)) == check:
-            return gained
-    return None
+def _unpack(text: str) -> tuple[tuple[NamedStep, ...], Violation | None]:
+    rows, violation = json.loads(zlib.decompressobj().decompress(urlsafe_b64decode(f"{text}=="), MOST_BYTES))
+    steps = tuple(
+        NamedStep(str(action), tuple(map(str, args)), tuple(Fact(*map(str, fact)) for fact in outcome), str(label))
+        for action, args, outcome, label in rows
+    )
+    if not steps:
+        raise ValueError
+    if violation is None:
+        return steps, None
+    name, params, stuck, loop_start = violation
+    loop_start = None if loop_start is None else range(len(steps))[loop_start]
+    return steps, Violation(str(name), list(params), list(map(str, stuck)), loop_start)

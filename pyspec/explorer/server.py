@@ -11,12 +11,10 @@ import json
 import os
 import secrets
 import sys
-from collections import OrderedDict
 from collections.abc import Mapping
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from importlib import resources
-from threading import Lock
 from typing import Any, ClassVar, Final
 
 from pyspec.base import system
@@ -27,11 +25,12 @@ from pyspec.explorer.session import Session
 
 ADDRESS: Final = "127.0.0.1"
 MOST_BYTES: Final = 256 << 20  # of a request; logs are uploaded
-MOST_TABS: Final = 16
 #: URL path -> file name and content type
 FILES: Final = {
     "/": ("index.html", "text/html"),
     "/explorer.css": ("explorer.css", "text/css"),
+    "/server.js": ("server.js", "text/javascript"),
+    "/render.js": ("render.js", "text/javascript"),
     "/explorer.js": ("explorer.js", "text/javascript"),
 }
 HEADERS: Final = {
@@ -61,15 +60,15 @@ def palette() -> str:
 
 
 class Explorer(ThreadingHTTPServer):
-    """The server. Each browser tab gets its own session, a copy of `first`."""
+    """The server. A link without a place opens at `first`. `command` starts the server again."""
 
     daemon_threads = True
     allow_reuse_address = system.may_reuse_address()
 
-    def __init__(self, first: Session, port: int = 0) -> None:
+    def __init__(self, first: Session, port: int = 0, command: str = "pyspec explore SPEC") -> None:
         super().__init__((ADDRESS, port), Handler)
         self.token = secrets.token_urlsafe(24)
-        self._first, self._tabs, self._lock = first, OrderedDict[str, Answers](), Lock()
+        self.answers, self.command = Answers(first), command
 
     @property
     def hosts(self) -> frozenset[str]:
@@ -84,16 +83,6 @@ class Explorer(ThreadingHTTPServer):
         """Ignores browsers that disconnect during a response."""
         if not isinstance(sys.exception(), ConnectionError | TimeoutError):
             super().handle_error(request, client_address)  # type: ignore[arg-type]
-
-    def answers(self, tab: str) -> Answers:
-        """The session of a tab. The least recently used one is dropped if there are too many."""
-        with self._lock:
-            if tab not in self._tabs:
-                self._tabs[tab] = Answers(self._first.another())
-                while len(self._tabs) > MOST_TABS:
-                    self._tabs.popitem(last=False)
-            self._tabs.move_to_end(tab)
-            return self._tabs[tab]
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -133,17 +122,19 @@ class Handler(BaseHTTPRequestHandler):
             return self._refuse(HTTPStatus.BAD_REQUEST, "the request is not JSON")
         if not isinstance(asked, dict) or not isinstance(asked.get("tab"), str) or not self.path.startswith("/do/"):
             return self._refuse(HTTPStatus.BAD_REQUEST, "the request is malformed")
-        return self._answer(asked["tab"][:64], self.path.removeprefix("/do/"), asked)
+        return self._answer(self.path.removeprefix("/do/"), asked)
 
-    def _answer(self, tab: str, verb: str, asked: dict[str, Any]) -> None:
+    def _answer(self, verb: str, asked: dict[str, Any]) -> None:
         try:
-            found = self.server.answers(tab).answer(verb, asked)
+            found = self.server.answers.answer(verb, asked)
         except Exception as fault:
             if os.environ.get("PYSPEC_DEBUG"):
                 raise
             message = f"internal error, please report it: {type(fault).__name__}: {str(fault)[:200]}"
             return self._json(HTTPStatus.INTERNAL_SERVER_ERROR, {"error": message})
-        return self._json(HTTPStatus.OK if found is not None else HTTPStatus.NOT_FOUND, found or {})
+        if found is None:
+            return self._json(HTTPStatus.NOT_FOUND, {"error": "unknown command"})
+        return self._json(HTTPStatus.OK, {**found, "command": self.server.command})
 
     def _is_ours(self) -> bool:
         """Whether the Host header, and the Origin header if there is one, name this server."""

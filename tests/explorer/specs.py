@@ -57,3 +57,16 @@ scenario obeyed:
     Node1.on_Order
 model ci: Node = 2, byzantine = 1
 """
+
+#: Two initial states. From the second, the second step leaves the range of `x`.
+STARTS = """protocol starts
+var step: 1..2 in 1..2
+var x: 0..3 = 0
+action up: x += step
+"""
+
+
+def edit(text: str, old: str, new: str) -> str:
+    """The text with one passage replaced."""
+    assert text.count(old) == 1
+    return text.replace(old, new)

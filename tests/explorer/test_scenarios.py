@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -11,12 +12,19 @@ from pyspec.base.source import Source
 from pyspec.check.walker import WalkError
 from pyspec.cli.main import guarded
 from pyspec.draw.output.scene import Text
-from pyspec.explorer import views
 from pyspec.explorer.answers import Answers
 from pyspec.explorer.searching import InterpretingSearcher
 from pyspec.explorer.server import Explorer
 from pyspec.explorer.session import Session
 from tests.explorer.specs import BYZANTINE, MARKUP, SCENARIOS
+
+
+def send(session: Session, *commands: tuple[str, dict[str, Any]]) -> dict[str, Any]:
+    """The response to the last command, when each is sent for the place that the one before leads to."""
+    answers, made = Answers(session), {"place": ""}
+    for verb, asked in commands:
+        made = answers.answer(verb, {"place": made["place"], **asked}) or {}
+    return made
 
 
 @pytest.fixture
@@ -52,14 +60,14 @@ def test_an_unfinished_search_is_not_called_impossible() -> None:
 
 @pytest.mark.parametrize("name", ["wins", "two_win"])
 def test_a_saved_path_is_a_scenario_that_holds(session: Session, name: str, tmp_path: Path) -> None:
-    answers = Answers(session.show_scenario(name).forth(99))
+    answers = Answers(session.show_scenario(name))
     saved = answers.answer("save", {"kind": "scenario.pspec", "name": "mine"})
     assert saved is not None
     path = tmp_path / "votes.pspec"
     path.write_text(SCENARIOS + saved["file"])
     assert pyspec.run.check(path, only="mine", engine="python", cache=False).ok
     again = Session(Source("votes.pspec", path.read_text())).show_scenario("mine").forth(99)
-    assert again.state.values() == session.state.values()
+    assert again.state.values() == session.forth(99).state.values()
 
 
 @pytest.mark.parametrize("name", ["", "two words", "1st", "wins", "one_winner"])
@@ -70,18 +78,18 @@ def test_a_name_that_would_not_load_is_refused(session: Session, name: str) -> N
 
 def test_the_page_lists_scenarios_and_text_stays_text(session: Session) -> None:
     answers = Answers(session)
-    listed = answers.look({})["parts"]["scenarios"]
+    listed = answers.look(session, {})["parts"]["scenarios"]
     assert listed.count('data-do="scenario"') == 3 and "claimed possible with greedy" in listed
     assert "<img" not in listed and "&lt;img" in listed
     refused = answers.answer("scenario", {"name": MARKUP})
-    assert refused is not None and "E0760" in refused["wrong"] and "<img" not in refused["wrong"] + refused["say"]
+    assert refused is not None and "E0760" in refused["wrong"] and "<img" not in refused["wrong"]
 
 
 def test_the_command_opens_a_scenario(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     said = []
-    monkeypatch.setattr(Explorer, "serve_forever", lambda server: said.append(server.answers("tab").session.said))
+    monkeypatch.setattr(Explorer, "serve_forever", lambda server: said.append(server.answers.runs.first.said))
     path = tmp_path / "votes.pspec"
     path.write_text(SCENARIOS)
     command = ["explore", str(path), "--no-browser", "--scenario"]
@@ -93,34 +101,28 @@ def test_the_command_opens_a_scenario(
 
 @pytest.mark.parametrize(("verb", "name"), [("scenario", "two_win"), ("flaw", "greedy")])
 def test_a_flaw_is_shown_until_it_is_turned_off(session: Session, verb: str, name: str) -> None:
-    answers = Answers(session)
-    assert "greedy" not in answers.look({})["parts"]["instance"]
-    answers.answer(verb, {"name": name})
-    answers.answer("start", {})
-    assert "greedy" in answers.look({})["parts"]["instance"] and "greedy" in views.whole(session)
-    answers.answer("unflaw", {})
-    assert session.instance.flaws == () and "greedy" not in answers.look({})["parts"]["instance"]
+    shown = (verb, {"name": name}), ("random", {})
+    assert "greedy" in send(session, *shown)["parts"]["instance"]
+    assert "greedy" not in send(session, *shown, ("unflaw", {}))["parts"]["instance"]
 
 
 def test_the_sizes_of_a_scenario_are_shown(session: Session) -> None:
-    assert "Node = 3" in Answers(session).look({})["parts"]["instance"]
-    assert "Node = 2" in Answers(session.show_scenario("wins").start()).look({})["parts"]["instance"]
+    assert "Node = 3" in send(session, ("look", {}))["parts"]["instance"]
+    assert "Node = 2" in send(session.show_scenario("wins").start(), ("look", {}))["parts"]["instance"]
 
 
 @pytest.mark.parametrize(("verb", "name"), [("scenario", "wins"), ("flaw", "greedy"), ("go", "winner")])
 def test_the_chart_has_the_steps_after_the_position(session: Session, verb: str, name: str) -> None:
-    answers = Answers(session)
-    answers.answer(verb, {"name": name})
-    assert session.path.at == 0
-    assert "Yes" in answers.look({"view": "chart"})["parts"]["chart"]
-    for kind in ("chart.svg", "chart.mmd"):
-        saved = answers.answer("save", {"kind": kind})
-        assert saved is not None and "Yes" in saved["file"]
+    shown = send(session, (verb, {"name": name, "view": "chart"}))
+    assert shown["at"] == 0
+    assert "Yes" in shown["parts"]["chart"]
+    for kind in ("chart.svg", "chart.mmd", "trace.txt", "trace.json"):
+        assert "Yes" in send(session, ("save", {"kind": kind, "place": shown["place"]}))["file"]
 
 
 def test_the_chart_of_a_long_path_ends_at_the_position(session: Session, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pyspec.explorer.answers.LONGEST_CHART", 2)
-    chart = Answers(session.show_scenario("wins").forth()).look({"view": "chart"})["parts"]["chart"]
+    chart = send(session.show_scenario("wins").forth(), ("look", {"view": "chart"}))["parts"]["chart"]
     assert "ends at step 1 of 3" in chart and "Ask" in chart and "Yes" not in chart
 
 

@@ -14,7 +14,10 @@ import pytest
 
 from pyspec.base.source import Source
 from pyspec.explorer.answers import Answers
+from pyspec.explorer.choice import Choice
 from pyspec.explorer.html import join, tag
+from pyspec.explorer.named_steps import NamedStep
+from pyspec.explorer.places import Place
 from pyspec.explorer.server import FILES, Explorer, palette
 from pyspec.explorer.session import Session
 from pyspec.lang.modules.link import read
@@ -46,8 +49,10 @@ def request(server: Explorer, way: str, path: str, body: str = "", **headers: st
         connection.close()
 
 
-def do(server: Explorer, verb: str, tab: str = "one", **asked: Any) -> dict[str, Any]:
-    status, text = request(server, "POST", f"/do/{verb}", json.dumps({"tab": tab, **asked}))
+def do(server: Explorer, verb: str, before: dict[str, Any] | None = None, **asked: Any) -> dict[str, Any]:
+    """Sends a command for the place of an earlier response."""
+    body = {"tab": "one", "place": before["place"] if before else "", **asked}
+    status, text = request(server, "POST", f"/do/{verb}", json.dumps(body))
     assert status == 200, text
     found = json.loads(text)
     assert isinstance(found, dict)
@@ -93,16 +98,15 @@ def test_what_is_no_command_is_refused(server: Explorer, body: str) -> None:
 
 
 def test_a_path_through_the_page(server: Explorer) -> None:
-    made = do(server, "look", "walk")
-    assert made["at"] == 0 and made["parts"]["moves"].count('data-do="take"') == 6
-    made = do(server, "take", "walk", number="1")
-    assert made["position"] == "Step 1: Node1.ask(Node2)" and "<svg" in made["parts"]["diagram"]
-    found = do(server, "find", "walk", text="Node1.mode == won")
-    assert found["last"] == 3 and "2 steps" in found["parts"]["here"]
-    assert do(server, "goto", "walk", number=3)["at"] == 3
-    assert do(server, "restore", "other", place=made["place"])["at"] == 1
-    assert do(server, "look", "walk")["at"] == 3
-    assert do(server, "random", "walk")["at"] == 4 and do(server, "back", "walk")["at"] == 3
+    start = do(server, "look")
+    assert start["parts"]["moves"].count('data-do="take"') == 6
+    first = do(server, "take", start, number="1")
+    assert first["position"] == "Step 1: Node1.ask(Node2)"
+    found = do(server, "find", first, text="Node1.mode == won")
+    assert (found["at"], found["last"]) == (1, 3)
+    end = do(server, "goto", found, number=3)
+    assert do(server, "random", end)["at"] == 4
+    assert do(server, "look", first) == first
 
 
 def test_errors_are_reported(server: Explorer) -> None:
@@ -117,22 +121,22 @@ def test_errors_are_reported(server: Explorer) -> None:
         ("unfold", {}, "no graph"),
         ("save", {"kind": "../x"}, "cannot save"),
     ):
-        made = do(server, verb, "wrong", **asked)
-        assert said.lower() in made["wrong"].lower() and "parts" not in made, made
-    assert do(server, "look", "wrong")["at"] == 0
+        made = do(server, verb, **asked)
+        assert said.lower() in made["wrong"].lower(), made
+        assert made["place"] == do(server, "look")["place"]
 
 
 @pytest.mark.processes
 def test_a_graph_and_files_to_save(server: Explorer) -> None:
-    made = do(server, "graph", "graph", text="n in Node: n.mode", view="graph")
-    assert "go there" in made["parts"]["graph"]
-    made = do(server, "unfold", "graph", view="graph")
-    assert "Exact" in made["parts"]["here"]
-    assert do(server, "way", "graph", number=1)["at"] > 0
-    assert json.loads(do(server, "save", "graph", kind="trace.json")["file"])["steps"]
-    assert do(server, "save", "graph", kind="state.svg")["file"].startswith("<svg")
-    trace = do(server, "save", "graph", kind="trace.json")["file"]
-    assert do(server, "open", "opened", name="t.json", text=trace)["last"] > 0
+    by = "n in Node: n.mode"
+    assert "go there" in do(server, "look", by=by, view="graph")["parts"]["graph"]
+    assert "Exact" in do(server, "unfold", by=by)["said"]
+    assert do(server, "save_graph", by=by)["file"].startswith("<svg")
+    there = do(server, "way", by=by, number=1)
+    assert there["at"] > 0
+    assert do(server, "save", there, kind="state.svg")["file"].startswith("<svg")
+    trace = do(server, "save", there, kind="trace.json")["file"]
+    assert do(server, "open", name="t.json", text=trace)["last"] == there["last"]
 
 
 class Tags(HTMLParser):
@@ -150,12 +154,12 @@ class Tags(HTMLParser):
 
 def test_a_users_text_stays_text(server: Explorer) -> None:
     bad = "<img src=x onerror=alert(1)>\"'&"
-    made = do(server, "mark", "text", name=bad)
-    assert "img" not in Tags("".join(made["parts"].values())).found and "&lt;img" in made["parts"]["marks"]
-    for verb in ("find", "ask", "graph"):
-        made = do(server, verb, "text", text=bad)
-        assert "img" not in Tags(made["wrong"]).found
-    made = do(server, "open", "text", text=json.dumps({"steps": [{"action": bad}]}), name=bad)
+    assert "img" not in Tags(do(server, "find", text=bad)["wrong"]).found
+    place = Place(Choice(bad, flaws=(bad,)), (NamedStep(""), NamedStep(bad, label=bad))).text()
+    made = do(server, "look", watch=bad, by=bad, view="graph", place=place)
+    assert "&lt;img" in made["parts"]["outcome"]
+    assert "img" not in Tags("".join([made["said"], *made["parts"].values()])).found
+    made = do(server, "open", text=json.dumps({"steps": [{"action": bad}]}), name=bad)
     assert "img" not in Tags(made["wrong"]).found
     assert join("<b>", tag("i", "<b>", title='"<')) == '&lt;b&gt;<i title="&quot;&lt;">&lt;b&gt;</i>'
 
@@ -172,8 +176,20 @@ def test_a_log_sent_by_the_page_is_followed(tmp_path: Path) -> None:
     answers = Answers(Session(read(path)))
     file = {"name": "../n1.jsonl", "text": '{"event": "up", "x": 1}\n{"event": "up", "x": 5}\n'}
     made = answers.answer("log", {"files": [file], "mapping": {"name": "map.toml", "text": MAP}})
-    assert made is not None and "n1.jsonl:2: no step" in made["parts"]["here"] and str(tmp_path) not in str(made)
-    again = answers.answer("look", {})
-    assert again is not None and "no step" in again["parts"]["here"]
-    last = answers.answer("goto", {"number": made["last"]})
+    assert made is not None and "n1.jsonl:2: no step" in made["said"] and str(tmp_path) not in str(made)
+    last = answers.answer("goto", {"number": made["last"], "place": made["place"]})
     assert last is not None and "n1.jsonl:1 " in last["parts"]["here"] and "no step" in last["parts"]["here"]
+    restarted = Answers(Session(read(path))).answer("look", {"place": made["place"]})
+    assert restarted is not None and "open that again" in restarted["wrong"]
+
+
+def test_a_step_is_not_taken_by_its_number_in_an_earlier_text(tmp_path: Path) -> None:
+    path = tmp_path / "votes.pspec"
+    path.write_text(VOTES)
+    answers = Answers(Session(read(path)))
+    place = answers.runs.first.place
+    path.write_text(VOTES.replace("    action ask(", "    action nap: voted = true\n    action ask("))
+    made = answers.answer("take", {"number": 1, "place": place})
+    assert made is not None
+    assert made["at"] == 0
+    assert "choose again" in made["wrong"]

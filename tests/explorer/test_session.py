@@ -77,7 +77,7 @@ def test_a_place_is_found_again(votes: Session) -> None:
         with pytest.raises(WalkError, match=message):
             changed.restore(wrong)
     assert changed.path.at == 0
-    assert "has changed since" in changed.restore(place).said and changed.restore(changed.place).path.at == 2
+    assert "end in a different state" in changed.restore(place).said
 
 
 def test_a_flaw_shows_what_it_breaks(votes: Session) -> None:
@@ -122,9 +122,9 @@ def test_an_edited_file_is_read_again(tmp_path: Path) -> None:
     path.write_text(VOTES)
     session = pyspec.explore(path).take("Node1.ask(Node2)").take("Node2 receives Ask").take("Node1 receives Yes")
     path.write_text(VOTES.replace("mode = won", "mode = won   # at last"))
-    assert session.reload().path.at == 3 and session.said == "the specification was reloaded"
+    assert session.reload().path.at == 3 and "the same steps were replayed" in session.said
     path.write_text(VOTES.replace("        reply Yes\n", ""))
-    assert session.reload().path.at == 2 and "only 2 steps" in session.said
+    assert session.reload().path.at == 2 and list(session.forbidden) == [3]
     path.write_text("protocol")
     with pytest.raises(SpecError):
         session.reload()

@@ -51,7 +51,7 @@ def write_files(root: Path, texts: dict[str, str]) -> Path:
 
 def describe_setup(site: Path) -> str:
     data = read_script(site / "pyspec-data.js")
-    return json.dumps({"files": data["files"], "choice": data["start"]["path"]["choice"]})
+    return json.dumps({"files": data["files"], "place": data["places"][0]})
 
 
 @pytest.fixture(scope="module")
@@ -78,41 +78,47 @@ def check(answers: BrowserAnswers, text: str, **choice: Any) -> Any:
 
 def test_the_page_uses_only_files_of_its_folder_and_a_pinned_pyodide(site: Path) -> None:
     used = re.findall(r'(?:src|href)="(?!data:)(.*?)"', (site / "index.html").read_text())
-    assert len(used) == 6 and all(not name.startswith("/") and (site / name).is_file() for name in used)
+    assert len(used) == 7 and all(not name.startswith("/") and (site / name).is_file() for name in used)
     data = read_script(site / "pyspec-data.js")
     assert re.fullmatch(r"https://cdn.jsdelivr.net/pyodide/v[\d.]+/full/pyodide.mjs", data["pyodide"]["loader"])
-    assert data["first"] == 1
+    assert data["first"] == 2
     assert "<span>invariant one_winner</span><span>holds (exhaustive)</span>" in data["overview"]
     assert "&lt;img" in data["overview"] and "<img" not in data["overview"]
 
 
 def test_stored_steps_are_what_python_answers(site: Path, answers: BrowserAnswers) -> None:
-    scripts = sorted((site / "pyspec-runs").iterdir())
-    assert len(scripts) == 5
-    for run in map(read_script, scripts):
+    data = read_script(site / "pyspec-data.js")
+    assert len(data["places"]) == 1 + 5 + len(data["arrows"])
+    for index, place in enumerate(data["places"]):
+        run = read_script(site / "pyspec-runs" / f"{index}.js")
         for step, frame in enumerate(run["frames"]):
             parts = {name: run["fragments"][number] for name, number in frame["parts"].items()}
-            assert ask(answers, "stored", **run["path"], at=step) == {**frame, "parts": parts}
+            answered = ask(answers, "goto", place=place, number=step)
+            assert answered == {**frame, "parts": parts, "place": f"{place.rpartition('=')[0]}={step}"}
 
 
 def test_an_edited_text_is_checked_and_its_counterexample_opens(answers: BrowserAnswers) -> None:
     assert "holds: every property" in check(answers, SCENARIOS)["checked"]
     broken = check(answers, SCENARIOS.replace("when not voted or greedy", "when true or greedy"))
-    assert "violated" in broken["say"] and "Step through" in broken["checked"]
-    assert "one_winner is violated here" in ask(answers, "goto", number=broken["last"])["parts"]["here"]
+    assert "violated" in broken["said"] and "Step through" in broken["checked"]
+    assert (
+        "one_winner is violated here"
+        in ask(answers, "goto", number=broken["last"], place=broken["place"])["parts"]["here"]
+    )
 
 
 def test_a_text_with_errors_changes_nothing(answers: BrowserAnswers) -> None:
-    ask(answers, "take", number=1)
-    refused = check(answers, SCENARIOS.replace("voted = true", "votd = true"))
+    place = ask(answers, "take", number=1)["place"]
+    refused = check(answers, SCENARIOS.replace("voted = true", "votd = true"), place=place)
     assert not refused["applied"] and "votes.pspec:" in refused["checked"] and "votd" in refused["checked"]
     assert refused["at"] == 1 and Path("votes.pspec").read_text() == SCENARIOS
 
 
 def test_an_edit_may_remove_the_chosen_model_and_flaw(answers: BrowserAnswers) -> None:
-    ask(answers, "choose", model="ci", consts="", flaws=["greedy"])
-    other = check(answers, "protocol other\nvar x: bool = false\ninvariant off: not x\nmodel tiny\n", flaws=["greedy"])
-    assert other["title"] == "other" and "holds" in other["say"] and "tiny" in other["fields"]
+    place = ask(answers, "choose", model="ci", consts="", flaws=["greedy"])["place"]
+    text = "protocol other\nvar x: bool = false\ninvariant off: not x\nmodel tiny\n"
+    other = check(answers, text, flaws=["greedy"], place=place)
+    assert other["title"] == "other" and "holds" in other["said"] and "tiny" in other["fields"]
 
 
 def test_imports_work_from_the_archive_alone(tmp_path: Path) -> None:

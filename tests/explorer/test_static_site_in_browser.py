@@ -15,16 +15,14 @@ import pytest
 
 import pyspec
 from pyspec.explorer.site import editor, runtime
+from tests.browser import is_in_view, visit
 from tests.explorer.specs import MARKUP, SCENARIOS
 from tests.repository import ROOT
 from tests.waiting import WAIT_LIMIT
 
 PYODIDE = Path(os.environ.get("PYSPEC_PYODIDE") or ROOT / "node_modules" / "pyodide")
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.processes,
-    pytest.mark.skipif(not (PYODIDE / "pyodide.mjs").is_file(), reason="Pyodide is not installed"),
-]
+pytestmark = [pytest.mark.browser, pytest.mark.processes]
+needs_pyodide = pytest.mark.skipif(not (PYODIDE / "pyodide.mjs").is_file(), reason="Pyodide is not installed")
 TEXT = SCENARIOS.replace("enum Mode", "import lib.quorums\nimport sizes\nenum Mode")
 
 
@@ -70,34 +68,12 @@ def serve(host: type[PlainHost], folder: Path, gate: threading.Event) -> Iterato
             server.shutdown()
 
 
-@contextmanager
-def visit(browser: Any, address: str, *origins: str) -> Iterator[Any]:
-    """The page. Errors, dialogs and requests to other origins fail the test, and those requests are blocked."""
-    wrong: list[str] = []
-    context = browser.new_context(viewport={"width": 1280, "height": 900})
-    context.set_default_timeout(WAIT_LIMIT * 1000)
-    context.route(
-        lambda url: not url.startswith(origins), lambda route: (wrong.append(route.request.url), route.abort())
-    )
-    page = context.new_page()
-    page.on("pageerror", lambda problem: wrong.append(str(problem)))
-    page.on("console", lambda said: wrong.append(said.text))
-    page.on("dialog", lambda dialog: dialog.accept() if dialog.type == "confirm" else wrong.append(dialog.message))
-    try:
-        page.goto(address)
-        yield page
-        assert page.locator("img").count() == 0
-    finally:
-        context.close()
-    assert not wrong
-
-
 @pytest.fixture(scope="module")
 def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
     made = tmp_path_factory.mktemp("site")
     (made / "votes.pspec").write_text(TEXT)
     (made / "sizes.pspec").write_text("module sizes\nconst ROUNDS: int = 2\n")
-    assert pyspec.run.site(made / "votes.pspec", made / "a folder", pyodide=PYODIDE)
+    assert pyspec.run.site(made / "votes.pspec", made / "plain")
     return made
 
 
@@ -110,7 +86,11 @@ def type_text(page: Any, text: str) -> None:
 def step_through_stored_runs(page: Any) -> None:
     assert MARKUP in page.locator("#overview").inner_text()
     assert "holds: every property" in page.locator("#verdicts").inner_text()
-    assert page.locator("#overview svg").count() == 2
+    assert is_in_view(page, "#machines .wide svg")
+    page.click(".wide a[href='#arrow/Node.mode/asking/won'] text")
+    page.wait_for_selector("#position:has-text('Step 3: Node1 receives Yes')")
+    page.wait_for_selector(".wide .marked[href='#arrow/Node.mode/asking/won']", state="attached")
+    page.click("nav >> text=Overview")
     page.click("[aria-label='greedy: chart']")
     page.wait_for_selector("#chart svg")
     page.click("nav >> text=Path")
@@ -124,15 +104,21 @@ def step_through_stored_runs(page: Any) -> None:
     page.wait_for_selector("#position:has-text('Step 1 of 3: Node2.ask(Node1)')")
 
 
+@needs_pyodide
+@pytest.mark.slow
 def test_a_reader_steps_edits_and_checks(browser: Any, root: Path) -> None:
+    assert pyspec.run.site(root / "votes.pspec", root / "a folder", pyodide=PYODIDE)
     gate = threading.Event()
     with serve(PlainHost, root, gate) as host, visit(browser, f"{host}a%20folder/", host) as page:
         step_through_stored_runs(page)
         assert "is loading" in page.locator("#python").inner_text()
-        page.click("#moves .ahead")  # waits for Python, which continues from the stored step
+        page.click("#moves button:has-text('Node1 receives')")
+        page.wait_for_selector("#position:has-text('Step 2 of 3')")
+        page.fill("#filter", "Yes")  # waits for Python, which continues from the stored step
         page.wait_for_selector("#busy:has-text('Waiting for Python')")
         gate.set()
-        page.wait_for_selector("#position:has-text('Step 2 of 3')")
+        page.wait_for_selector("#moves:not(:has-text('receives Ask'))")
+        page.fill("#filter", "")
         page.click("nav >> text=Chart")
         page.wait_for_selector("#chart:has-text('won')")  # in step 3
 
@@ -160,16 +146,17 @@ def test_a_reader_steps_edits_and_checks(browser: Any, root: Path) -> None:
         page.click("text=Step through the counterexample")
         page.locator("#path button").last.click()
         page.wait_for_selector("#here:has-text('one_winner is violated here')")
+        page.wait_for_selector("#machines .wide .badge")
         page.click("nav >> text=Overview")
         page.click("[aria-label='wins: step through']")
-        page.wait_for_selector("#wrong:has-text('belong to the original text')")
+        page.wait_for_selector("#said:has-text('the same steps were replayed')")
 
         page.click("nav >> text=Edit")
         page.click("#original")
         page.wait_for_selector("#checked:has-text('no errors')")
         page.click("nav >> text=Path")
         page.click("[aria-label='asks_twice: show its run']")
-        page.wait_for_selector("#here:has-text('asks_twice is impossible')")
+        page.wait_for_selector("#said:has-text('asks_twice is impossible')")
         page.keyboard.press("ArrowRight")
         page.wait_for_selector("#position:has-text('Step 1')")
 
@@ -184,17 +171,42 @@ def test_a_reader_steps_edits_and_checks(browser: Any, root: Path) -> None:
 
 
 def test_stored_runs_work_from_disk(browser: Any, root: Path) -> None:
-    with visit(browser, (root / "a folder" / "index.html").as_uri(), root.as_uri()) as page:
+    with visit(browser, (root / "plain" / "index.html").as_uri(), root.as_uri()) as page:
         step_through_stored_runs(page)
         page.reload()
         page.wait_for_selector("#position:has-text('Step 1 of 3: Node2.ask(Node1)')")
-        assert "python -m http.server" in page.locator("#python").inner_text()
+        page.click("#python button")
+        page.wait_for_selector("#python:has-text('python -m http.server')")
         page.click("text=Random")
         page.wait_for_selector("#wrong:has-text('needs Python')")
         page.keyboard.press("ArrowRight")
         page.wait_for_selector("#position:has-text('Step 2 of 3')")
 
 
+def test_no_other_host_is_contacted_until_the_reader_asks(browser: Any, root: Path) -> None:
+    link = "#m=ci&c=Node%3D2&p=0.1"
+    with serve(PlainHost, root, threading.Event()) as host, visit(browser, f"{host}plain/{link}", host) as page:
+        assert is_in_view(page, "#wrong button:has-text('cdn.jsdelivr.net')")
+        assert page.url.endswith(link)
+        page.click("text=Random")
+        page.keyboard.press("e")
+        page.fill("#text", "protocol broken\ninvariant no: false\n")
+        page.click("#check button")
+        page.click("nav >> text=Overview")
+        assert "about the original" in page.wait_for_selector("#edited").inner_text()
+        assert not page.workers
+
+
+def test_a_phone_shows_the_labels_of_a_diagram_at_a_legible_size(browser: Any, root: Path) -> None:
+    with visit(browser, (root / "plain" / "index.html").as_uri(), root.as_uri(), width=390) as page:
+        page.wait_for_selector("#machines .narrow svg")
+        scales = "drawings => drawings.map((one) => one.clientWidth / one.viewBox.baseVal.width)"
+        assert min(page.locator("svg:visible").evaluate_all(scales)) > 0.85
+        assert page.locator("html").evaluate("e => e.scrollWidth") <= 390
+
+
+@needs_pyodide
+@pytest.mark.slow
 def test_pyodide_loads_from_another_origin(browser: Any, root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     gate = threading.Event()
     gate.set()
@@ -207,11 +219,13 @@ def test_pyodide_loads_from_another_origin(browser: Any, root: Path, monkeypatch
             assert distribution.split("/")[2] in page.locator("#python").inner_text()
             assert not page.workers
         with visit(browser, f"{host}remote/#m=ci&c=Node%3D2&p=0.1", host, distribution) as page:
+            page.click("#wrong button")
             page.wait_for_selector("#position:has-text('Step 1: Node2.ask(Node1)')")
-            page.click("nav >> text=Edit")
+            page.keyboard.press("e")
             page.wait_for_selector("#text .ace_keyword")
 
 
+@needs_pyodide
 def test_the_pinned_address_is_the_one_that_pyodide_names() -> None:
     loader = (PYODIDE / "pyodide.mjs").read_text()
     before, after = runtime.PYODIDE_URL.split(runtime.PYODIDE_VERSION)

@@ -7,11 +7,12 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from pyspec.base.diagnostics import SpecError, error
+from pyspec.check.stepping import GrowingMachine
 from pyspec.draw.analysis.explored import Explored
-from pyspec.draw.analysis.marks import MARKS, MarkedActions, MarkedSite
+from pyspec.draw.analysis.marks import MARKING, MARKS, MarkedActions, MarkedSite
 from pyspec.draw.analysis.projected import explore_view
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
@@ -20,9 +21,11 @@ from pyspec.lang.core.typeops import BOOL, INT, value_type
 from pyspec.lang.core.walk import variables_read
 from pyspec.model.data.domains import cardinality, values_of
 from pyspec.model.data.errors import EvaluationError
+from pyspec.model.data.state import State
 from pyspec.model.data.values import Value, show
 from pyspec.model.instances.evaluate import enum_value
 from pyspec.model.instances.instance import Instance
+from pyspec.model.traces.steps import Step
 from pyspec.model.traces.text import label
 
 #: Each thing of a machine is evaluated in each state, by code of its own.
@@ -64,14 +67,63 @@ def observe_machines(
 ) -> list[Observed]:
     """Explores an instance that has the machines' functions. Raises SpecError if a state fits no line of a machine,
     and EvaluationError if a line is undefined."""
+    marked, viewed = _mark(instance, machines)
+    explored = _explore_forgetting(viewed, _list_looping(machines), max_states, max_seconds)
+    return _list_steps(explored, machines, marked, viewed.spec)
+
+
+class StepObserver:
+    """Says what single states and steps of an instance are to its machines. It raises as `observe_machines` does."""
+
+    def __init__(self, instance: Instance, machines: Sequence[StateMachine]) -> None:
+        self.machines = machines
+        self._marked, viewed = _mark(instance, machines)
+        self._machine = GrowingMachine(viewed)
+
+    def locate(self, state: State) -> list[dict[tuple[Value, ...], str]]:
+        """For each machine, the state of each of its things."""
+        things = list(_list_things(self._machine.instance, self.machines))
+        names = _name_states(Explored(self._machine, [self._adopt(state)], [-1]), 0, things, self.machines)
+        return [
+            {thing.args: name for thing, name in zip(things, names) if thing.machine == number and name is not None}
+            for number in range(len(self.machines))
+        ]
+
+    def observe(self, before: State, step: Step) -> list[Observed]:
+        """What each machine does in one step."""
+        assert step.state is not None
+        machine = self._machine
+        explored = Explored(machine, [self._adopt(before), self._adopt(step.state)], [-1, -1])
+        marking = machine.state(explored.states[0].values() | {MARKING: True})
+        for number, runner in enumerate(machine.runners):
+            if runner.name == step.action:
+                for after in machine.runs(runner, marking, tuple(value for _, value in step.args)):
+                    if self._adopt(after) == explored.states[1]:
+                        marks: Any = after.values()[MARKS]
+                        explored.edges.extend((0, number, 1))
+                        explored.marks.append(tuple(sorted(marks)))
+        return _list_steps(explored, self.machines, self._marked, machine.instance.spec)
+
+    def _adopt(self, state: State) -> State:
+        return self._machine.state(state.values() | {MARKING: False, MARKS: frozenset()})
+
+
+def _list_looping(machines: Sequence[StateMachine]) -> list[str]:
+    return [machine.name for machine in machines if machine.function is None]
+
+
+def _mark(instance: Instance, machines: Sequence[StateMachine]) -> tuple[MarkedActions, Instance]:
     functions = {function.name: function for function in instance.spec.functions}
     watched = {message.var for message in instance.spec.messages}
     watched |= variables_read(_with_view(instance, machines).view, functions)
-    looping = [machine.name for machine in machines if machine.function is None]
-    marked = MarkedActions(watched, looping)
-    viewed = instance.derive(lambda plain: marked.apply(_with_view(plain, machines)))
-    explored = _explore_forgetting(viewed, looping, max_states, max_seconds)
-    observed = [Observed(machine, explored, marked.sites, viewed.spec) for machine in machines]
+    marked = MarkedActions(watched, _list_looping(machines))
+    return marked, instance.derive(lambda plain: marked.apply(_with_view(plain, machines)))
+
+
+def _list_steps(
+    explored: Explored, machines: Sequence[StateMachine], marked: MarkedActions, spec: core.Spec
+) -> list[Observed]:
+    observed = [Observed(machine, explored, marked.sites, spec) for machine in machines]
     things = list(_list_things(explored.instance, machines))
     rows = [_name_states(explored, number, things, machines) for number in range(len(explored.states))]
     for row, depth in zip(rows, explored.depths()):

@@ -25,13 +25,14 @@ GUESSED = "Read from the text, without a model. Dashed: no guard forbids the tra
 
 
 class MachineArrow(NamedTuple):
-    """One way of an action from a state to a state."""
+    """One way of an action from a state to a state. If it was seen, `example` has the arguments of `trace_to`."""
 
     before: str
     after: str
     action: core.Action
     reason: ArrowReason
     is_sure: bool = True
+    example: tuple[int, int, int] = (0, 0, 0)
 
 
 def list_machines(spec: core.Spec, flaws: Collection[str] = ()) -> list[StateMachine]:
@@ -47,8 +48,8 @@ def list_machines(spec: core.Spec, flaws: Collection[str] = ()) -> list[StateMac
 def list_arrows(observed: Observed) -> list[MachineArrow]:
     """The arrows that were seen, as far as the diagram shows them."""
     arrows = (
-        MachineArrow(step.before, step.after, observed.spec.actions[step.action], reason)
-        for step in sorted(observed.steps, key=lambda step: (step.action, step.marks))
+        MachineArrow(step.before, step.after, observed.spec.actions[step.action], reason, True, (a, step.action, b))
+        for step, (a, b) in sorted(observed.steps.items(), key=lambda item: (item[0].action, item[0].marks))
         if (reason := explain_step(observed, step))
     )
     return [arrow for arrow in arrows if _is_shown(observed.machine, arrow)]
@@ -199,18 +200,22 @@ def _is_shown(machine: StateMachine, arrow: MachineArrow) -> bool:
     return not words.is_fault if words else not machine.words
 
 
+def choose_edge(machine: StateMachine, arrow: MachineArrow) -> Edge:
+    """The edge that shows an arrow, without its label."""
+    words = find_words(machine, arrow.before, arrow.after, arrow.action)
+    is_fault = _is_fault(arrow.action) or (words is not None and words.is_fault)
+    return Edge(arrow.before, arrow.after, (), "solid" if arrow.is_sure else "dashed", "bad" if is_fault else "line")
+
+
 def merge_arrows(machine: StateMachine, arrows: list[MachineArrow]) -> Iterator[Edge]:
     """One edge for the normal steps between two states, and one for the faults."""
     merged: dict[Edge, tuple[set[ArrowWords], list[ArrowReason]]] = {}
-    for before, after, action, reason, is_sure in arrows:
-        words = find_words(machine, before, after, action)
-        is_fault = _is_fault(action) or (words is not None and words.is_fault)
-        edge = Edge(before, after, (), "solid" if is_sure else "dashed", "bad" if is_fault else "line")
-        used, reasons = merged.setdefault(edge, (set(), []))
-        if words:
+    for arrow in arrows:
+        used, reasons = merged.setdefault(choose_edge(machine, arrow), (set(), []))
+        if words := find_words(machine, arrow.before, arrow.after, arrow.action):
             used.add(words)
         else:
-            reasons.append(reason)
+            reasons.append(arrow.reason)
     for edge, (used, reasons) in merged.items():
         texts = (" ".join(words.text.split()) for words in machine.words if words in used)
         yield replace(edge, label=(*dict.fromkeys(filter(None, texts)), *_word_reasons(reasons)))

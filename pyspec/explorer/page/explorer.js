@@ -1,163 +1,154 @@
-// The page of `pyspec explore`: sends commands, and inserts the HTML fragments that come back.
+// The commands of the page. It holds the whole run as a text, its place, which is also in the address.
+// Each command sends the place to `backend` (server.js or site.js), and gets the next one back.
 "use strict";
 
-const find = (name) => document.getElementById(name);
-const site = globalThis.static_site;    // answers in place of the server, if there is none (site.js)
-const shown = {};                       // part of the page -> its current HTML
+const BUSY_AFTER = 400;                 // milliseconds
+const questions = { watch: "", by: "" };  // the expressions of Value and of the graph, answered anew at each place
 let place = "";
+let queue = Promise.resolve();          // each command needs the place that the one before it leads to
+let drawn_edition = null;               // the text that the state diagrams are of
 let waiting = null;                     // the step that the slider asked for last
-let last = 0;
 
 // ---------------------------------------------------------------------------------------------- requests
 
-function read_link() {
-  const parts = location.hash.slice(1).split("&").filter(Boolean);
-  const token = parts.find((part) => part.startsWith("token="));
-  if (token && !site) sessionStorage.token = token.slice(6);
-  return parts.filter((part) => part !== token).join("&");
+function act(verb, asked = {}) {
+  queue = queue.then(() => run_command(verb, asked)).catch(report);
+  return queue;
 }
 
-async function send(verb, asked = {}) {
+async function run_command(verb, asked) {
   const room = find("diagram").clientWidth || innerWidth - 32;
-  const view = document.body.dataset.view;
-  const request = { room, view, filter: find("filter").value, ...asked };
-  return site ? site.send(verb, request) : post(verb, request);
-}
-
-async function post(verb, request) {
-  const body = JSON.stringify({ tab: (sessionStorage.tab ??= crypto.randomUUID()), ...request });
-  const headers = { "Content-Type": "application/json", "X-Pyspec-Token": sessionStorage.token ?? "" };
-  const answer = await fetch(`/do/${verb}`, { method: "POST", headers, body });
-  const made = await answer.json();
-  if (!answer.ok) throw new Error(answer.status === 403
-    ? "This link has expired or has no token. Use the link that `pyspec explore` prints; "
-      + "pass the part of an old link after & to --at."
-    : made.error ?? "unknown command");
-  return made;
-}
-
-async function guarded(work) {
+  const request = { place, room, view: document.body.dataset.view, filter: find("filter").value, ...questions, ...asked };
+  const slow = setTimeout(busy, BUSY_AFTER);
   try {
-    return await work();
-  } catch (problem) {
-    const gone = !site && problem instanceof TypeError;
-    find("wrong").textContent = gone ? "The server does not answer: `pyspec explore` has stopped." : problem.message;
+    const made = await backend.send(verb, request);
+    const is_quiet = verb === "look" && !asked.is_link && !made.said && !made.wrong;
+    if (!is_quiet) notify(made);
+    render(made);
+    remember(made.place, asked.is_link);
+    if (made.edition !== drawn_edition) draw_machines(made.edition);
+    return made;
+  } finally {
+    clearTimeout(slow);
+    find("busy").hidden = true;
   }
-}
-
-function act(verb, asked) {
-  return guarded(async () => {
-    const slow = setTimeout(busy, 400);
-    try {
-      const made = await send(verb, asked);
-      show(made);
-      return made;
-    } finally {
-      clearTimeout(slow);
-      find("busy").hidden = true;
-    }
-  });
 }
 
 async function busy() {
   find("busy").hidden = false;
   while (!find("busy").hidden) {
-    const made = await send("progress").catch(() => ({}));
-    const count = made.distinct ? `: ${made.distinct.toLocaleString("en")} states` : "";
+    const made = await backend.send("progress", {}).catch(() => ({}));
+    const count = made.distinct > 1 ? `: ${made.distinct.toLocaleString("en")} states` : "";
     find("busy-text").textContent = made.loading ? "Waiting for Python …" : `Searching${count} …`;
     find("stop").hidden = Boolean(made.loading);
     await new Promise((after) => setTimeout(after, 300));
   }
 }
 
-// --------------------------------------------------------------------------------------------- rendering
-
-// A browser takes `Server1.become_follower(Server2)` for one word, and breaks it wherever the line ends.
-// This lets it break after punctuation instead, and after the underscores of a name too long for a narrow column.
-const LONG_NAME = /\w{21}/;
-
-function allow_breaks(part) {
-  const walker = document.createTreeWalker(part, NodeFilter.SHOW_TEXT), texts = [];
-  while (walker.nextNode()) texts.push(walker.currentNode);
-  for (const text of texts) {
-    if (text.parentElement.closest("svg, select, textarea, pre, table")) continue;
-    const pieces = text.data.split(/(?<=[.([])/).flatMap((piece) => LONG_NAME.test(piece) ? piece.split(/(?<=_)/) : piece);
-    if (pieces.length > 1) text.replaceWith(...pieces.flatMap((piece) => [document.createElement("wbr"), piece]).slice(1));
+// This needs a search, so the other commands do not wait for it.
+async function draw_machines(edition) {
+  drawn_edition = edition;
+  put_machines('<p class="note">Drawing the state diagram …</p>');
+  try {
+    const made = await backend.send("machines", {});
+    if (edition === drawn_edition) put_machines(made.machines);
+  } catch (problem) {
+    drawn_edition = null;
+    put_machines("");
+    report(problem);
   }
 }
 
-function put(name, html) {
-  if (shown[name] === html) return;
-  const part = find(name), held = part.contains(document.activeElement) ? document.activeElement : null;
-  const same = held?.dataset.do && `[data-do="${held.dataset.do}"]`;
-  part.innerHTML = shown[name] = html;   // made by pyspec, which escapes all user text
-  allow_breaks(part);
-  if (name === "graph") part.scrollLeft = (part.scrollWidth - part.clientWidth) / 2;
-  if (held) (part.querySelector(same || "button") ?? part.closest("section, #along").querySelector("h2, [data-do=start]"))?.focus();
+// ------------------------------------------------------------------------------------------------ places
+
+const run_of = (text) => text.replace(/&at=\d+$/, "");
+
+// Each other run is a new entry in the history, so the browser's Back button undoes what replaced a run.
+function remember(next, is_link) {
+  const is_other_run = run_of(next) !== run_of(place);
+  if (is_other_run) find("scenario-text").textContent = "";
+  history[is_other_run && !is_link ? "pushState" : "replaceState"](null, "", `#${next}`);
+  place = next;
+  list_bookmarks();
 }
 
-function show(made) {
-  find("wrong").innerHTML = made.wrong ?? "";
-  if (made.say) find("say").innerHTML = made.say;
-  for (const name of ["answer", "checked", "fields"]) if (name in made) put(name, made[name]);
-  if (!made.parts) return;
-  for (const [name, html] of Object.entries(made.parts)) put(name, html);
-  find("title").textContent = document.title = made.title;
-  find("title").title = made.about;
-  find("position").textContent = find("chart-position").textContent = made.position;
-  last = made.last;
-  Object.assign(find("scrub"), { max: Math.max(last, 1), value: made.at, disabled: last === 0 });
-  find("scrub").setAttribute("aria-valuetext", made.position);
-  document.querySelector('#along [data-do="back"]').disabled = made.at === 0;
-  document.querySelector('#along [data-do="forth"]').disabled = made.at === last;
-  place = made.place;
-  history.replaceState(null, "", `#${place}`);
-  const now = find("path").querySelector("[aria-current]"), list = find("path").querySelector("ol");
-  if (now && list) list.scrollTop = now.offsetTop - list.offsetTop - list.clientHeight / 2;
+function open_link() {
+  const parts = location.hash.slice(1).split("&").filter(Boolean);
+  const token = parts.find((part) => part.startsWith("token="));
+  if (token) sessionStorage.token = token.slice("token=".length);
+  const wanted = parts.filter((part) => part !== token).join("&");
+  place ||= wanted;
+  return act("look", { place: wanted, is_link: true });
 }
 
-function look_at(view) {
+async function copy_link() {
+  if (place.startsWith("held=")) throw new Error("A link cannot hold a log or a recorded trace. Save the trace instead (Open).");
+  const link = backend.link();
+  try {
+    await navigator.clipboard.writeText(link);
+    notify({ said: "<p>Link copied.</p>" });
+  } catch {
+    prompt("The link to this run", link);
+  }
+}
+
+// Bookmarks are pairs of a name and a place, which the browser keeps for each protocol.
+const bookmarks_key = () => `bookmarks of ${document.title}`;
+const read_bookmarks = () => new Map(JSON.parse(localStorage.getItem(bookmarks_key())));
+
+function change_bookmarks(change) {
+  const bookmarks = read_bookmarks();
+  change(bookmarks);
+  localStorage.setItem(bookmarks_key(), JSON.stringify([...bookmarks]));
+  list_bookmarks();
+}
+
+function list_bookmarks() {
+  find("marks").replaceChildren(...[...read_bookmarks()].map(([name, marked]) => {
+    const row = element("li"), remove = () => change_bookmarks((bookmarks) => bookmarks.delete(name));
+    row.append(
+      element("button", { textContent: name, onclick: () => act("look", { place: marked }) }),
+      element("button", { textContent: "remove", ariaLabel: `remove ${name}`, onclick: remove }),
+    );
+    return row;
+  }));
+}
+
+function mark() {
+  const name = prompt("A name for this position", find("position").textContent);
+  if (name) change_bookmarks((bookmarks) => bookmarks.set(name, place));
+}
+
+// ---------------------------------------------------------------------------------------------- commands
+
+function show_view(view) {
   document.body.dataset.view = view;
   for (const button of document.querySelectorAll("nav button")) {
     button.setAttribute("aria-pressed", String(button.dataset.view === view));
   }
+  document.querySelector(`[data-in="${view}"] .for-machines`)?.append(find("machines"));
+  document.dispatchEvent(new Event(`view-${view}`));
+}
+
+function look_at(view) {
+  show_view(view);
   return act("look");
 }
 
-// --------------------------------------------------------------------------------------------- commands
-
-async function mark() {
-  const name = prompt("A name for this position", find("position").textContent);
-  if (name) act("mark", { name });
-}
-
-async function copy_link() {
-  if (!place) {
-    find("wrong").textContent = "This path has no link: it comes from a log, or is too long. Save the trace instead (Open).";
-    return;
-  }
-  const link = site ? await guarded(() => site.link(place)) : `${location.origin}/#token=${sessionStorage.token}&${place}`;
-  if (!link) return;
-  try {
-    await navigator.clipboard.writeText(link);
-    find("say").textContent = "Link copied.";
-    find("link").textContent = "Copied";
-    setTimeout(() => { find("link").textContent = "Link"; }, 1500);
-  } catch {
-    prompt("The link to this position", link);
-  }
+// Changes the view if the command succeeds.
+async function act_and_show(view, verb, asked) {
+  const made = await act(verb, asked);
+  if (made && !made.wrong && view && view !== document.body.dataset.view) look_at(view);
 }
 
 async function save(kind, more = {}) {
-  const made = await act("save", { kind, ...more });
+  const made = await act(kind === "graph.svg" ? "save_graph" : "save", { kind, ...more });
   if (made?.file) download(made.name, made.file);
   return made?.file;
 }
 
 function download(name, text) {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([text]));
-  link.download = name;
+  const link = element("a", { href: URL.createObjectURL(new Blob([text])), download: name });
   link.click();
   URL.revokeObjectURL(link.href);
 }
@@ -191,31 +182,36 @@ const text_of = async (file) => ({ name: file.name, text: await file.text() });
 // ----------------------------------------------------------------------------------------------- events
 
 document.addEventListener("click", (event) => {
-  const node = event.target.closest('a[href^="#node-"]');
-  if (node) {
-    event.preventDefault();
-    act("unfold", { number: Number(node.getAttribute("href").slice(6)) });
-    return;
-  }
+  const link = event.target.closest("svg a")?.getAttribute("href");
+  if (link) event.preventDefault();
+  if (link?.startsWith("#node-")) act("unfold", { number: Number(link.slice("#node-".length)) });
+  if (link?.startsWith("#arrow/")) act_and_show("walk", "arrow", { link });
   const button = event.target.closest("button");
   if (!button) return;
   const { do: verb, view, save: kind, then, ...given } = button.dataset;
+  // The second click of a double click would hit whichever step has moved under the pointer.
+  if (event.detail > 1 && button.closest("#moves")) return;
   if (view) look_at(view);
   else if (kind) save(kind);
-  else if (verb) {
-    act(verb, given).then((made) => then && made?.parts && look_at(then));
-  }
+  else if (verb === "take") act(verb, { ...given, place });  // its number counts the steps that are shown now
+  else if (verb) act_and_show(then, verb, given);
 });
 
 find("ask").addEventListener("submit", (event) => {
   event.preventDefault();
-  find("answer").replaceChildren();
-  delete shown.answer;
-  act(event.submitter?.value ?? "find", { text: find("question").value });
+  const text = find("question").value, is_value = event.submitter?.value === "value";
+  questions.watch = is_value ? text : "";
+  if (is_value) act("look").then(() => find("answer").scrollIntoView({ block: "nearest" }));
+  else act("find", { text });
 });
 find("by").addEventListener("submit", (event) => {
   event.preventDefault();
-  act("graph", { text: find("expression").value });
+  questions.by = find("expression").value;
+  act("look");
+});
+document.addEventListener("change", ({ target }) => {
+  // A flaw may show only in its own model.
+  if (target.name === "flaw" && target.checked && target.dataset.model) target.form.model.value = target.dataset.model;
 });
 find("chooser").addEventListener("submit", (event) => {
   event.preventDefault();
@@ -225,8 +221,7 @@ find("log").addEventListener("submit", async (event) => {
   event.preventDefault();
   const given = new FormData(event.target);
   const files = await Promise.all(given.getAll("files").map(text_of));
-  const made = await act("log", { files, mapping: await text_of(given.get("mapping")) });
-  if (made?.parts) look_at("walk");
+  act_and_show("walk", "log", { files, mapping: await text_of(given.get("mapping")) });
 });
 find("as-scenario").addEventListener("submit", async (event) => {
   event.preventDefault();
@@ -235,23 +230,23 @@ find("as-scenario").addEventListener("submit", async (event) => {
 find("trace").addEventListener("change", async (event) => {
   const [file] = event.target.files;
   if (!file) return;
-  const made = await act("open", await text_of(file));
+  await act_and_show("walk", "open", await text_of(file));
   event.target.value = "";
-  if (made?.parts) look_at("walk");
 });
 find("scrub").addEventListener("input", scrub);
 find("filter").addEventListener("input", () => act("look"));
-find("stop").addEventListener("click", () => send("stop"));
+find("stop").addEventListener("click", () => backend.send("stop", {}));
+find("dismiss").addEventListener("click", () => notify({}));
 find("unfold-all").addEventListener("click", () => act("unfold"));
 find("bookmark").addEventListener("click", mark);
-find("link").addEventListener("click", copy_link);
+find("link").addEventListener("click", () => copy_link().catch(report));
 find("theme").addEventListener("click", () => theme(true));
 find("help-button").addEventListener("click", () => find("keys").showModal());
 
 const KEYS = {
-  ArrowLeft: () => act("back"), ArrowRight: () => act("forth"), r: () => act("random"), s: () => act("start"),
-  e: () => site ? look_at("edit") : act("reload"),
-  f: () => find("filter").focus(), "/": () => find("question").focus(), m: mark, l: copy_link,
+  ArrowLeft: () => act("back"), ArrowRight: () => act("forth"), r: () => act("random"), s: () => find("start").click(),
+  e: () => backend.edit(),
+  f: () => find("filter").focus(), "/": () => find("question").focus(), m: mark, l: () => find("link").click(),
   p: () => look_at("walk"), w: () => look_at("walk"),
   c: () => look_at("chart"), g: () => look_at("graph"), o: () => look_at("open"),
   "?": () => find("keys").showModal(),
@@ -274,13 +269,8 @@ addEventListener("resize", () => {
   wide = innerWidth;
   act("look");
 });
-addEventListener("hashchange", () => {
-  const wanted = read_link();
-  if (wanted && wanted !== place) act("restore", { place: wanted });
-});
+addEventListener("hashchange", open_link);
+addEventListener("focus", () => act("look"));  // the user may be back from editing the file
 
 theme(false);
-const wanted = read_link();
-if (site) site.begin(wanted);
-else if (wanted) act("restore", { place: wanted }).then((made) => made?.parts || act("look"));
-else act("look");
+addEventListener("DOMContentLoaded", () => backend.begin());

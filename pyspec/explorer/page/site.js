@@ -2,18 +2,14 @@
 // Stored runs are answered here until Python has loaded, and everything else by Python in worker.js.
 "use strict";
 
-globalThis.static_site = (() => {
-  const find = (name) => document.getElementById(name);
+const backend = (() => {
   const WORKER = new URL("worker.js", document.currentScript.src);
   const TYPING_PAUSE = 500;               // milliseconds without a key, after which errors are sought
   const ORIGINAL = SITE.files.texts;
   const drafts = { ...ORIGINAL };         // the texts in the editor
   let applied = ORIGINAL;                 // the texts that are explored
-  let stored = { run: SITE.start, at: 0 };   // the position that the page shows, if Python does not know it yet
-  let last_place = "";
   let python = null;
-  let queue = Promise.resolve();          // commands for Python run one after the other
-  let queued = 0;
+  let calls = Promise.resolve();          // Python answers one after the other
 
   const differs = (texts, others) => Object.keys(texts).some((name) => texts[name] !== others[name]);
 
@@ -23,10 +19,10 @@ globalThis.static_site = (() => {
     loaded = false;
     distinct = 0;
 
-    constructor(place) {
+    constructor() {
       const from = SITE.pyodide.host ? ` from ${SITE.pyodide.host}` : "";
       find("python").textContent = `Python is loading${from}. The stored runs work meanwhile.`;
-      this.ready = this.start(place).then(() => {
+      this.ready = this.start().then(() => {
         this.loaded = true;
         find("python").textContent = "";
       }, (problem) => {
@@ -36,7 +32,7 @@ globalThis.static_site = (() => {
       this.ready.catch(() => {});         // reported above, and again by each command that needs it
     }
 
-    async start(place) {
+    async start() {
       if (location.protocol === "file:") {
         throw new Error("Browsers do not run it from disk: run `python -m http.server -b 127.0.0.1` in this folder, and open the address that it prints.");
       }
@@ -47,9 +43,9 @@ globalThis.static_site = (() => {
         else if ("error" in data) this.reply.reject(new Error(this.loaded ? `internal error, please report it: ${data.error}` : data.error));
         else this.reply.resolve(data.made);
       };
-      await this.call("start", { pyodide: SITE.pyodide, files: SITE.files, choice: SITE.start.path.choice });
+      await this.call("start", { pyodide: SITE.pyodide, files: SITE.files, place: SITE.places[0] });
+      for (const trace of SITE.held) await this.call("open", trace);
       if (applied !== ORIGINAL) await this.call("edit", { texts: applied });
-      if (place) await this.call("restore", { place });
     }
 
     call(verb, asked) {
@@ -61,28 +57,31 @@ globalThis.static_site = (() => {
 
   // A busy worker hears no message, and shared memory needs headers that many hosts cannot send. So it is replaced.
   function stop() {
-    if (!python?.loaded || !queued) return {};
+    if (!python?.loaded) return {};
     python.worker.terminate();
-    python.reply.reject(new Error("The search was stopped. Python starts again, at the current step."));
-    python = new Python(stored ? "" : last_place);
+    python.reply.reject(new Error("The search was stopped."));
+    python = new Python();
     return {};
   }
 
-  async function ask_python(verb, asked) {
-    python ??= new Python("");
-    await python.ready;
-    if (stored && verb !== "stored") await python.call("stored", { ...stored.run.path, at: stored.at });
-    stored = null;
-    const made = await python.call(verb, asked);
-    if (made.applied) applied = differs(asked.texts, ORIGINAL) ? asked.texts : ORIGINAL;
-    if (made.parts) last_place = made.place;
-    return made;
+  // Another host's code gets the whole specification, so only this button fetches it.
+  function offer_python(then) {
+    const onclick = () => {
+      python ??= new Python();
+      notify({});
+      if (document.body.dataset.view === "edit") show_view("edit");
+      then?.();
+    };
+    return element("button", { textContent: `Load Python and an editor from ${SITE.pyodide.host}`, onclick });
   }
 
-  function enqueue(verb, asked) {
-    queued += 1;
-    const made = queue.then(() => ask_python(verb, asked)).finally(() => { queued -= 1; });
-    queue = made.catch(() => {});
+  function ask_python(verb, asked) {
+    if (!python) {
+      const again = () => act_and_show(verb === "arrow" && "walk", verb, asked);
+      return Promise.reject(new Advice("This is not among the stored runs, so it needs Python.", offer_python(again)));
+    }
+    const made = calls.then(() => python.ready).then(() => python.call(verb, asked));
+    calls = made.catch(() => {});
     return made;
   }
 
@@ -92,41 +91,39 @@ globalThis.static_site = (() => {
     return SITE.runs[number] ?? new Promise((resolve, reject) => {
       const src = `pyspec-runs/${number}.js`;
       const onerror = () => reject(new Error(`${src} could not be loaded.`));
-      document.head.append(Object.assign(document.createElement("script"), { src, onerror, onload: () => resolve(SITE.runs[number]) }));
+      document.head.append(element("script", { src, onerror, onload: () => resolve(SITE.runs[number]) }));
     });
   }
 
-  // The response for a step of a stored run; null if Python is to answer.
-  function show_stored(run, at, asked) {
-    const frame = run.frames[at];
-    if (python?.loaded || !frame || asked.filter) return null;
-    stored = { run, at };
-    const parts = Object.fromEntries(Object.entries(frame.parts).map(([name, number]) => [name, run.fragments[number]]));
-    return { ...frame, parts: { ...parts, chart: run.chart } };
+  // The response to a command that only moves along a stored run; null if Python is to answer.
+  async function answer_stored(verb, asked) {
+    const number = SITE.places.findIndex((stored) => run_of(stored) === run_of(asked.place));
+    const has_question = asked.filter || asked.watch || (asked.view === "graph" && asked.by);
+    if (python?.loaded || applied !== ORIGINAL || number < 0 || has_question) return null;
+    const run = await load_run(number), at = Number(new URLSearchParams(asked.place).get("at"));
+    const to = { look: at, back: Math.max(at - 1, 0), forth: Math.min(at + 1, run.frames.length - 1), goto: asked.number };
+    const frame = run.frames[to[verb]];
+    if (!frame) return null;
+    const parts = Object.fromEntries(Object.entries(frame.parts).map(([name, index]) => [name, run.fragments[index]]));
+    return { ...frame, parts: { ...parts, chart: run.chart }, place: `${run_of(asked.place)}&at=${frame.at}` };
   }
 
   async function open_stored(number, at, asked) {
-    if (applied !== ORIGINAL) {
-      throw new Error("The stored runs belong to the original text. Restore it (Edit), or search the edited one (Path).");
-    }
-    const run = await load_run(number);
-    return show_stored(run, at, asked) ?? enqueue("stored", { ...asked, ...run.path, at });
+    const made = await send("look", { ...asked, place: `${run_of(SITE.places[number])}&at=${at}` });
+    return applied === ORIGINAL ? { ...made, said: (await load_run(number)).said } : made;
   }
 
   async function send(verb, asked) {
     if (verb === "stop") return stop();
     if (verb === "progress") return { distinct: python?.distinct ?? 0, loading: !python?.loaded };
-    if (verb === "stored") return open_stored(Number(asked.run), Number(asked.at), asked);
-    if (verb === "restore" && applied === ORIGINAL) {
-      const number = SITE.places.findIndex((places) => places.includes(asked.place));
-      const start = asked.place === SITE.start.frames[0].place;
-      if (start) return show_stored(SITE.start, 0, asked) ?? enqueue(verb, asked);
-      if (number >= 0) return open_stored(number, SITE.places[number].indexOf(asked.place), asked);
-    }
-    if (!stored) return enqueue(verb, asked);
-    const { run, at } = stored;
-    const to = { look: at, back: Math.max(at - 1, 0), forth: Math.min(at + 1, run.frames.length - 1), goto: Number(asked.number) };
-    return show_stored(run, to[verb], asked) ?? enqueue(verb, asked);
+    if (verb === "machines" && applied === ORIGINAL) return { machines: SITE.machines };
+    if (verb === "arrow" && applied === ORIGINAL && asked.link in SITE.arrows) return open_stored(...SITE.arrows[asked.link], asked);
+    if (verb === "stored") return open_stored(asked.run, asked.at, asked);
+    if (asked.place === "") return open_stored(SITE.first ?? 0, 0, asked);
+    const made = (asked.place && await answer_stored(verb, asked)) || await ask_python(verb, asked);
+    if (made.applied) applied = differs(asked.texts, ORIGINAL) ? asked.texts : ORIGINAL;
+    for (const name of ["checked", "fields"]) if (name in made) put(name, made[name]);
+    return made;
   }
 
   // ---------------------------------------------------------------------------------------------- editor
@@ -136,6 +133,7 @@ globalThis.static_site = (() => {
     let pause = null;
     const editor = new SpecEditor(find("text"), (text) => {
       drafts[file.value] = text;
+      outdate();
       clearTimeout(pause);
       pause = setTimeout(diagnose, TYPING_PAUSE);
     });
@@ -145,10 +143,15 @@ globalThis.static_site = (() => {
     };
     const apply = () => act("edit", { texts: { ...drafts } });
 
+    function outdate() {
+      put("checked", "");
+      find("edited").hidden = !differs(drafts, ORIGINAL);
+    }
+
     async function diagnose() {
       const texts = { ...drafts };
       // Without Python nothing is marked; the page says elsewhere that it has not loaded.
-      const { errors = [] } = differs(texts, applied) ? await enqueue("diagnose", { texts }).catch(() => ({})) : {};
+      const { errors = [] } = differs(texts, applied) ? await ask_python("diagnose", { texts }).catch(() => ({})) : {};
       if (differs(texts, drafts)) return;  // the places are out of date, and another call follows
       editor.mark(errors.filter((error) => error.file === file.value));
       find("mistake").textContent = errors.length ? `${errors[0].file}:${errors[0].line}: ${errors[0].text}` : "";
@@ -157,13 +160,16 @@ globalThis.static_site = (() => {
     file.append(...Object.keys(drafts).map((name) => new Option(name, name)));
     file.addEventListener("change", open);
     // If Ace does not load, the plain text area stays.
-    const load_ace = () => SITE.editor && editor.load(SITE.editor).then(diagnose, () => {});
-    document.querySelector('nav [data-view="edit"]').addEventListener("click", load_ace, { once: true });
+    let ace_loading = null;
+    document.addEventListener("view-edit", () => {
+      if (python && SITE.editor) ace_loading ??= editor.load(SITE.editor).then(diagnose, () => {});
+    });
     find("apply").addEventListener("click", apply);
     find("save-text").addEventListener("click", () => download(file.value.split("/").at(-1), drafts[file.value]));
     find("original").addEventListener("click", () => {
       if (differs(drafts, ORIGINAL) && !confirm("Discard your edits?")) return;
       Object.assign(drafts, ORIGINAL);
+      outdate();
       open();
       apply();
     });
@@ -178,24 +184,24 @@ globalThis.static_site = (() => {
 
   // --------------------------------------------------------------------------------- used by explorer.js
 
-  async function begin(place) {
-    // Another host's code gets the whole specification, so it is fetched only when the reader asks for it.
-    const { host } = SITE.pyodide;
-    if (host) find("python").textContent = `To take your own steps or to edit, this page loads Python and an editor from ${host}.`;
-    else python = new Python("");
+  async function begin() {
+    if (SITE.pyodide.host) find("python").append("The stored runs need no other host. For your own steps and edits: ", offer_python());
+    else python = new Python();
     put("overview", SITE.overview);
     put("fields", SITE.fields);
     set_up_editor();
-    const is_elsewhere = place && place !== SITE.start.frames[0].place;
-    await look_at(is_elsewhere || SITE.first !== null ? "walk" : "overview");
-    if (is_elsewhere) act("restore", { place });
-    else if (SITE.first !== null) act("stored", { run: SITE.first, at: 0 });
+    const has_link = location.hash.length > 1;
+    show_view(has_link || SITE.first !== null ? "walk" : "overview");
+    // A link may have to wait for Python. Meanwhile the page shows the start, and keeps the link.
+    render(await answer_stored("look", { place: SITE.places[0] }));
+    draw_machines(SITE.edition);
+    open_link();
   }
 
-  function link(place) {
+  function link() {
     if (applied !== ORIGINAL) throw new Error("A link cannot carry your edits. Save the text (Edit) and the trace (Open) instead.");
     return `${location.href.split("#")[0]}#${place}`;
   }
 
-  return { send, begin, link };
+  return { send, begin, link, edit: () => look_at("edit") };
 })();

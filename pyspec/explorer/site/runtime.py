@@ -18,6 +18,7 @@ from pyspec.explorer.server import palette
 from pyspec.run.verbs.arguments import UnusableInput
 
 FOLDER = "pyspec-runtime"
+PAGE_FILES: Final = ("explorer.css", "render.js", "explorer.js", "editor.js", "site.js", "worker.js")
 PYODIDE_VERSION = "314.0.8"
 PYODIDE_URL = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE_VERSION}/full/"
 #: Pyodide's files and their names in a site. Many hosts do not serve `.mjs` as JavaScript, and browsers then refuse it.
@@ -42,7 +43,7 @@ def read_page(name: str) -> bytes:
 def make_runtime(pyodide: Path | None = None) -> dict[str, bytes]:
     """The files by name. `pyodide` is a folder to copy Pyodide from. Raises UnusableInput if it is not there."""
     files = {} if pyodide is None else _read_pyodide(pyodide)
-    files |= {name: read_page(name) for name in ("explorer.css", "explorer.js", "editor.js", "site.js", "worker.js")}
+    files |= {name: read_page(name) for name in PAGE_FILES}
     return {**files, "colours.css": palette().encode(), "python.zip": _pack_python()}
 
 
