@@ -38,7 +38,7 @@ from pyspec.model.interpreter.machine import Machine
 
 #: The width of each layout in pixels, by its class in the style sheet.
 ROOMS: Final = {"wide": 790.0, "narrow": 330.0}
-MARGIN: Final = 14.0  # for the names on the border of a state
+MARGIN: Final = 10.0
 MOST_NAMES: Final = 3
 MAX_SECONDS: Final = 10.0  # somebody is waiting
 
@@ -84,7 +84,10 @@ class StateDiagrams:
 
     def _draw(self, observed: Observed, is_open: bool) -> Html:
         machine, graph = observed.machine, draw_observed(observed)
-        nodes = tuple(replace(node, link=_link_state(machine, node.id)) for node in graph.nodes)
+        # The page writes who is in a state into the empty line.
+        nodes = tuple(
+            replace(node, link=_link_state(machine, node.id), detail=(*node.detail, "")) for node in graph.nodes
+        )
         edges = tuple(
             replace(edge, link=_link_arrow(machine, edge), tip="Show a run that takes this arrow")
             for edge in graph.edges

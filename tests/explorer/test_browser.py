@@ -19,7 +19,15 @@ from tests.browser import is_in_view, visit
 from tests.explorer.specs import MARKUP, SCENARIOS, STARTS, edit
 
 pytestmark = pytest.mark.browser
-ENDLESS = "protocol endless\nvar row: 0..4999 in 0..4999\nvar x: 0..1000000000 = 0\naction up: x += 1\n"
+#: Its levels are wide, since the interpreter reports progress only within a level.
+ENDLESS = """protocol endless
+var x, y, z, w: 0..1000 = 0
+action up:
+    either: x += 1
+    or: y += 1
+    or: z += 1
+    or: w += 1
+"""
 WIN = ["initial state", "Node1.ask(Node2)", "Node2 receives Ask(round=1) from Node1", "Node1 receives Yes from Node2"]
 
 
@@ -221,7 +229,7 @@ def test_each_initial_state_can_be_chosen_and_a_search_ends_at_its_error(page: A
 
 @pytest.mark.parametrize("file", [ENDLESS], ids=["endless"], indirect=True)
 def test_a_long_search_can_be_stopped_from_where_it_was_started(page: Any) -> None:
-    ask(page, "x == 999999999", "Find")
+    ask(page, "x == 999", "Find")
     page.wait_for_selector("#busy:has-text('states')")
     assert is_in_view(page, "#stop")
     page.click("#stop")
@@ -253,6 +261,7 @@ role Coordinator:
     action step_down_after_the_election_timeout_has_expired:
         when steps < 2
         steps += 1
+invariant leader_completeness: true or exists c in Coordinator: c.steps > 0
 model ci: Coordinator = 2
 """
 #: The words, and the short names, that are on more than one line.
@@ -272,6 +281,7 @@ BROKEN = """root => {
 @pytest.mark.parametrize("file", [LONG_NAMES], ids=["long_names"], indirect=True)
 def test_the_page_fits_each_window_and_names_do_not_break_inside_a_word(page: Any) -> None:
     take(page, ["become_follower", "step_down"])
+    page.click("text=Properties and flaws")
     for width in (320, 390, 1000, 1440):
         page.set_viewport_size({"width": width, "height": 800})
         assert page.locator("body").evaluate(BROKEN) == []

@@ -135,6 +135,11 @@ function look_at(view) {
   return act("look");
 }
 
+// Until a link is open there is no place, and the empty one would replace the link.
+function refresh() {
+  if (place) act("look");
+}
+
 // Changes the view if the command succeeds.
 async function act_and_show(view, verb, asked) {
   const made = await act(verb, asked);
@@ -191,6 +196,7 @@ document.addEventListener("click", (event) => {
   const { do: verb, view, save: kind, then, ...given } = button.dataset;
   // The second click of a double click would hit whichever step has moved under the pointer.
   if (event.detail > 1 && button.closest("#moves")) return;
+  if (button.closest("#outcome")) scrollTo(0, 0);  // to the explanation of the violation
   if (view) look_at(view);
   else if (kind) save(kind);
   else if (verb === "take") act(verb, { ...given, place });  // its number counts the steps that are shown now
@@ -267,10 +273,10 @@ let wide = innerWidth;
 addEventListener("resize", () => {
   if (Math.abs(innerWidth - wide) < 40) return;
   wide = innerWidth;
-  act("look");
+  refresh();
 });
 addEventListener("hashchange", open_link);
-addEventListener("focus", () => act("look"));  // the user may be back from editing the file
+addEventListener("focus", refresh);  // the user may be back from editing the file
 
 theme(false);
 addEventListener("DOMContentLoaded", () => backend.begin());

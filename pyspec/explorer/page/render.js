@@ -81,11 +81,11 @@ function mark_machines() {
   find("taken").textContent = taken.length ? `Last step: ${taken.join("; ")}` : "";
 }
 
-// The names of those who are in a state, on the upper border of its box.
+// The names of those who are in a state, in the empty last line of its box.
 function make_badge(box, text) {
-  const WIDTH = 300, HEIGHT = 22;
+  const WIDTH = 300, HEIGHT = 20;
   const badge = document.createElementNS(box.namespaceURI, "foreignObject");
-  const x = box.x.baseVal.value + (box.width.baseVal.value - WIDTH) / 2, y = box.y.baseVal.value - HEIGHT / 2 - 1;
+  const x = box.x.baseVal.value + (box.width.baseVal.value - WIDTH) / 2, y = box.y.baseVal.value + box.height.baseVal.value - HEIGHT;
   for (const [name, value] of Object.entries({ x, y, width: WIDTH, height: HEIGHT })) badge.setAttribute(name, value);
   badge.append(element("div", { className: "badge", textContent: text }));
   return badge;
