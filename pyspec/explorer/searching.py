@@ -73,5 +73,6 @@ class InterpretingSearcher(Searcher):
         raise NoClasses("the graph is not complete yet: a browser unfolds only a part at a time")
 
     def _progress(self, distinct: int, generated: int, depth: int, queue: int) -> None:
+        super()._progress(distinct, generated, depth, queue)
         if self.on_progress is not None:
             self.on_progress(distinct)

@@ -19,15 +19,7 @@ from tests.browser import is_in_view, visit
 from tests.explorer.specs import MARKUP, SCENARIOS, STARTS, edit
 
 pytestmark = pytest.mark.browser
-#: Its levels are wide, since the interpreter reports progress only within a level.
-ENDLESS = """protocol endless
-var x, y, z, w: 0..1000 = 0
-action up:
-    either: x += 1
-    or: y += 1
-    or: z += 1
-    or: w += 1
-"""
+ENDLESS = "protocol endless\nvar x: 0..1000000000 = 0\naction up: x += 1\n"
 WIN = ["initial state", "Node1.ask(Node2)", "Node2 receives Ask(round=1) from Node1", "Node1 receives Yes from Node2"]
 
 
@@ -229,7 +221,7 @@ def test_each_initial_state_can_be_chosen_and_a_search_ends_at_its_error(page: A
 
 @pytest.mark.parametrize("file", [ENDLESS], ids=["endless"], indirect=True)
 def test_a_long_search_can_be_stopped_from_where_it_was_started(page: Any) -> None:
-    ask(page, "x == 999", "Find")
+    ask(page, "x == 999999999", "Find")
     page.wait_for_selector("#busy:has-text('states')")
     assert is_in_view(page, "#stop")
     page.click("#stop")

@@ -170,6 +170,13 @@ def test_a_reader_steps_edits_and_checks(browser: Any, root: Path) -> None:
         page.wait_for_selector("#position:has-text('Step 0 of 1')")
 
 
+@needs_pyodide
+def test_the_pinned_address_is_the_one_that_pyodide_names() -> None:
+    loader = (PYODIDE / "pyodide.mjs").read_text()
+    before, after = runtime.PYODIDE_URL.split(runtime.PYODIDE_VERSION)
+    assert f"`{before}${{" in loader and f"}}{after}`" in loader and f'"{runtime.PYODIDE_VERSION}"' in loader
+
+
 def test_stored_runs_work_from_disk(browser: Any, root: Path) -> None:
     with visit(browser, (root / "plain" / "index.html").as_uri(), root.as_uri()) as page:
         step_through_stored_runs(page)
@@ -223,10 +230,3 @@ def test_pyodide_loads_from_another_origin(browser: Any, root: Path, monkeypatch
             page.wait_for_selector("#position:has-text('Step 1: Node2.ask(Node1)')")
             page.keyboard.press("e")
             page.wait_for_selector("#text .ace_keyword")
-
-
-@needs_pyodide
-def test_the_pinned_address_is_the_one_that_pyodide_names() -> None:
-    loader = (PYODIDE / "pyodide.mjs").read_text()
-    before, after = runtime.PYODIDE_URL.split(runtime.PYODIDE_VERSION)
-    assert f"`{before}${{" in loader and f"}}{after}`" in loader and f'"{runtime.PYODIDE_VERSION}"' in loader
