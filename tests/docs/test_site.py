@@ -80,7 +80,7 @@ def test_a_protocol_page_links_to_its_explorer(tmp_path: Path) -> None:
     (link,) = re.findall(r'href="(.*?)"', (stage.folder / "protocols" / "steps.md").read_text())
     index = (tmp_path / "html" / "protocols" / link).resolve()
     used = re.findall(r'(?:src|href)="(?!data:)(.*?)"', index.read_text())
-    assert len(used) == 6 and all((index.parent / name).is_file() for name in used)
+    assert len(used) == 7 and all((index.parent / name).is_file() for name in used)
     assert "with the flaw falls, this run violates rises" in (index.parent / "pyspec-runs" / "1.js").read_text()
 
 

@@ -20,7 +20,7 @@ from pyspec.explorer.site import folder, runtime
 from pyspec.explorer.site.browser import BrowserAnswers
 from pyspec.explorer.site.texts import gather_files
 from pyspec.lang import load_spec
-from tests.explorer.specs import SCENARIOS
+from tests.explorer.specs import SCENARIOS, VOTES
 from tests.waiting import WAIT_LIMIT
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
@@ -215,3 +215,16 @@ def test_the_overview_names_the_flaw_of_its_counterexamples(tmp_path: Path) -> N
     assert pyspec.run.site(write_files(tmp_path, {"votes.pspec": SCENARIOS}), tmp_path / "site", flaws="greedy")
     introduction = read_script(tmp_path / "site" / "pyspec-data.js")["overview"].partition("<h2>")[0]
     assert "with the flaw greedy" in introduction
+
+
+def test_a_trace_that_is_no_run_of_the_text_can_be_continued(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    earlier = pyspec.explore(pyspec.load(text=VOTES.replace("ask(", "beg("))).take(1).take(1)
+    (tmp_path / "run.json").write_text(json.dumps(earlier.to_json()))
+    spec = write_files(tmp_path, {"votes.pspec": VOTES})
+    assert pyspec.run.site(spec, tmp_path / "site", trace=tmp_path / "run.json")
+    data = read_script(tmp_path / "site" / "pyspec-data.js")
+    monkeypatch.chdir(tmp_path)
+    answers = BrowserAnswers(describe_setup(tmp_path / "site"))
+    for trace in data["held"]:
+        ask(answers, "open", **trace)
+    assert "Node1.beg" in ask(answers, "forth", place=data["places"][data["first"]])["position"]

@@ -57,7 +57,8 @@ def _literal(value: bool | None) -> Rule:
 
 
 def _slash(sp: Span, c: Items) -> NoReturn:
-    raise error("E0112", "there is no division `/`; integers divide with `//`, rounding down", sp, "write //")
+    place = sp if sp.line == sp.end_line else c[1].span  # the line above a `/\` of TLA+ is not at fault
+    raise error("E0112", "there is no division `/`; integers divide with `//`, rounding down", place, "write //")
 
 
 def _compare(sp: Span, c: Items) -> s.Expr:
