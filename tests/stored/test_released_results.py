@@ -21,7 +21,8 @@ RECORDS = {
 CHANGED = {release: {"galera"} for release in RELEASES}
 CHANGED["419b15f"] |= {"causal_crdt", "crdt_register", "fenced_lock", "redis_lock"}
 #: The specifications in which an old link leads to other values of the old variables. The explorer must say so.
-OTHER_VALUES = {"f3dd30c": {"raft_sessions"}}
+#: In xdcr_nodes, the record of a ghost has one more field.
+OTHER_VALUES = {"f3dd30c": {"raft_sessions"}, "5ebd58f1": {"xdcr_nodes"}, "d6cbc19f": {"xdcr_nodes"}}
 QUICK = {"fenced_lock", "two_phase_commit", "raft", "consensus"}
 
 pytestmark = pytest.mark.library
