@@ -227,7 +227,10 @@ def require_agreement(plain: Answer, changed: Answer, question: Question) -> Non
         raise Disagreement(f"only the changed question is refused: {changed.errors}")
     if not (question.rewrites or question.exported) and plain.text_warnings != changed.text_warnings:
         raise Disagreement(f"only one of the answers warns: {sorted(plain.text_warnings ^ changed.text_warnings)}")
-    if {VALID, UNCAPTURED, "refines_copy"} & {*changed.names_with("violated")}:
+    # A refinement also claims what its abstract protocol does, and the copy has each false claim of the original.
+    has_false_claim = plain.errors or plain.safety.intersection(plain.names_with("violated"))
+    always_true = {VALID, UNCAPTURED} if has_false_claim else {VALID, UNCAPTURED, "refines_copy"}
+    if always_true.intersection(changed.names_with("violated")):
         raise Disagreement("a property that is true by construction is violated")
     if changed.verdicts.get("absurd") == "holds":
         raise Disagreement("a property that is false of every behaviour holds")

@@ -161,7 +161,12 @@ def add_flaw(subject: Subject, random: Random) -> Subject:
 def delete_other_properties(subject: Subject, random: Random) -> Subject:
     """Keeps one property. `terminal` stays with `deadlock free`, whose meaning it is part of."""
     name = random.choice(subject.claims).name
-    return subject.keep_claims({"deadlock_free", "over"} if name in ("deadlock_free", "over") else {name})
+    kept = subject.keep_claims({"deadlock_free", "over"} if name in ("deadlock_free", "over") else {name})
+    text = "\n".join(render(kept).values())
+    for constant in re.findall(r"(?m)^const (\w+): \w+$", text):
+        if not re.search(rf"(?<!const )\b{constant}\b(?! = )", text):
+            raise NotCompared("a setting that nothing reads any more is an error")
+    return kept
 
 
 def add_deadlock_check(subject: Subject, random: Random) -> Subject:
