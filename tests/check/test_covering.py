@@ -94,8 +94,9 @@ def test_a_set_that_may_hide_an_error_is_left_to_the_full_search():
 
 
 @pytest.mark.compiler
-def test_a_failed_assertion_is_reported_with_a_short_run(tmp_path):
-    report = check(tmp_path, CHATTER + "    assert heard < 9\n").to_json()
+@pytest.mark.parametrize("failing", ["    assert heard < 9", "invariant divides: 90 // (9 - heard) > 0"])
+def test_an_evaluation_error_is_reported_with_a_short_run(tmp_path, failing):
+    report = check(tmp_path, f"{CHATTER}{failing}\n").to_json()
     assert report["verdict"] == "violated"
     assert report["error_trace"]["length"] == 2 * 9
 
@@ -112,6 +113,24 @@ def test_guessed_rules_finish_a_model_in_which_no_set_grows(tmp_path):
     result = check(tmp_path, BEATS)
     assert result.exit_code == 0
     assert result.to_json()["reduction"] == {"covered": [], "guessed": ["forget m in network.Beat: m.to.term > m.term"]}
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("since", [0, 30], ids=["refuted by the full search", "refuted by the reduced search"])
+def test_a_wrong_rule_keeps_its_warning(tmp_path, since):
+    pings = f"""message Ping(n: 0..40)
+var is_pinged: bool = false
+action ping:
+    send Ping(heard)
+on Ping(n):
+    when n >= {since}
+    is_pinged = true
+model ci:
+    forget m in network.Ping: heard > m.n
+"""
+    report = check(tmp_path, SAFE + pings).to_json()
+    assert "reduction" in report
+    assert "W0803" in [warning["code"] for warning in report["warnings"]]
 
 
 @pytest.mark.compiler

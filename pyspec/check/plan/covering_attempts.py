@@ -26,7 +26,7 @@ from pyspec.check.plan.beyond import is_out_of_room
 from pyspec.check.plan.forgetting import DROPPED_RULE, ForgettingSearch
 from pyspec.check.plan.ledger import InstanceSearch
 from pyspec.check.plan.recheck import PLAIN_SECONDS, PLAIN_STATES
-from pyspec.check.renaming import try_action
+from pyspec.check.renaming import evaluated_properties, find_failures
 from pyspec.check.room import SearchedInstance
 from pyspec.check.shorten import shorten_to_error, shorten_to_goal, shortened
 from pyspec.check.widening import SPACIOUS, Widening
@@ -194,13 +194,12 @@ def _confirm_error(result: CheckResult, runs: FullRuns, names: Collection[str]) 
     confirmed = result.error_trace and runs.confirm_error(result.error_trace, tuple(names))
     if not confirmed:
         return None
-    error, trace = confirmed
+    trace = confirmed[1]
     machine, last = runs.machine, trace.steps[-1]
-    if last.state is None:
-        failure = next(try_action(machine, machine.runners_by_name[str(last.action)], trace.states()[-1]))
-        problem, trace = shorten_to_error(machine, failure.error, trace)
-        error = diagnostic_of(problem)
-    return replace(result, error=error, error_trace=trace)
+    properties = evaluated_properties(machine.instance.spec, tuple(names))
+    failure = next(find_failures(machine, trace.states(), last.action if last.state is None else None, properties))
+    problem, trace = shorten_to_error(machine, failure.error, trace, properties)
+    return replace(result, error=diagnostic_of(problem), error_trace=trace)
 
 
 def _shorten(found: PropertyResult, runs: FullRuns) -> PropertyResult:
