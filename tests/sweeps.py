@@ -49,6 +49,7 @@ SWEEPS = {
     "forgetting_native": Sweep(range(2), 20),  # 2
     "covering": Sweep(range(40), 1000),  # 0.1
     "covering_native": Sweep(range(6), 60),  # 1.5
+    "covering_ranks": Sweep(range(2, 4), 20),  # 1.5
     "partial_order": Sweep(range(6), 80),  # 1.5
     "partial_order_failures": Sweep(range(18), 150),  # 0.44
     "native": Sweep(range(60), 200),  # 0.34

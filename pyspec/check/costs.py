@@ -8,6 +8,9 @@ from __future__ import annotations
 from pyspec.lang import core
 from pyspec.lang.core.walk import bodies, descendants
 
+#: A state of the search that skips covered states costs about as much as so many of the full search.
+REDUCED_STATE = 5
+
 
 def count_nodes(spec: core.Spec) -> int:
     """The size of its syntax trees."""
@@ -17,6 +20,11 @@ def count_nodes(spec: core.Spec) -> int:
 def rate_compiling(spec: core.Spec) -> float:
     """To make one model, and to generate and compile its C without optimizing."""
     return 0.3 + 1.8e-4 * count_nodes(spec)
+
+
+def rate_reducing(spec: core.Spec) -> float:
+    """To guess `forget` rules, and to compile the model with their checks."""
+    return 1.0 + 2 * rate_compiling(spec)
 
 
 def rate_interpreting(spec: core.Spec) -> float:

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from pyspec.model.data.state import State
     from pyspec.model.data.values import Value
     from pyspec.model.interpreter.machine import Machine
+    from pyspec.model.traces.result import CheckResult
 
 #: Called periodically with the distinct states, generated states, depth, and states left to expand.
 Progress = Callable[[int, int, int, int], object]
@@ -56,6 +57,13 @@ class TrapGraph(Protocol):
         """
 
 
+class RivalHasEnded(Exception):
+    """The rival has the result, so the full search need neither go on nor stay saved."""
+
+    def __init__(self, result: CheckResult) -> None:
+        self.result = result
+
+
 class Rival(Protocol):
     """Another search of the same claims, which takes turns with a long native one (`plan/covering.py`)."""
 
@@ -63,7 +71,7 @@ class Rival(Protocol):
         """Whether the search should pause. It has `totals` states up to each last level, and has expanded so many."""
 
     def take_turn(self, totals: Mapping[int, int]) -> None:
-        """Called while the search is paused, with those totals by their depth. An exception ends the search."""
+        """Called while the search is paused, with those totals by their depth. Raises RivalHasEnded."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -91,6 +99,8 @@ class SearchOptions:
     #: A long native search gives a part of its time to a guided one, and to one that skips covered states. That changes
     #: no verdict, but may change the counts and the counterexample.
     hunt: bool = field(default=False, compare=False)
+    #: Only the search that skips covered states is made. If there is none, the result has no state and no verdict.
+    only_reduced: bool = False
     recheck: bool = False  # audit native code, and search again with no shortcut
     partial_order: bool = False  # partial-order reduction
     bitstate: bool = False  # bitstate hashing, three bits per state; may miss states
@@ -113,6 +123,10 @@ class SearchOptions:
     def folder(self) -> str | None:
         """The folder in which the search is saved; it holds one search."""
         return self.checkpoint or (self.resume if isinstance(self.resume, str) else None)
+
+    def agree[T](self, value: T) -> T:
+        """The value of the first rank. Ranks that each acted on their own clock would wait for each other."""
+        return value if self.ranks is None else self.ranks.allgather(value)[0]
 
     def deduct(self, seconds: float) -> Self:
         """The options for a further search, after these seconds of the time limit are spent."""

@@ -31,6 +31,24 @@ def keep_counts(earlier: CheckResult, repeated: CheckResult) -> CheckResult:
     return replace(repeated, distinct=earlier.distinct, generated=earlier.generated, depth=earlier.depth)
 
 
+def leave_open(instance: Instance, options: SearchOptions, engine: Literal["native", "python"]) -> CheckResult:
+    """The result of a search that has seen no state."""
+    claims = claims_of(instance.spec, options.only)
+    return CheckResult(
+        protocol=instance.spec.name,
+        model=instance.model.name,
+        engine=engine,
+        verdict="incomplete",
+        distinct=0,
+        generated=0,
+        depth=0,
+        seconds=0.0,
+        properties=tuple(PropertyResult(p.name, p.kind, "incomplete", "bounded", None, p.span) for p in claims),
+        stopped_by="states",
+        flaws=instance.flaws,
+    )
+
+
 def search_in_time(
     instance: Instance, options: SearchOptions, engine: Literal["native", "python"], search: Callable[[], CheckResult]
 ) -> CheckResult:
@@ -43,20 +61,7 @@ def search_in_time(
             return search()
     except OutOfTime as late:
         distinct, generated, depth = max(reached)
-        claims = claims_of(instance.spec, options.only)
-        return CheckResult(
-            protocol=instance.spec.name,
-            model=instance.model.name,
-            engine=engine,
-            verdict="incomplete",
-            distinct=distinct,
-            generated=generated,
-            depth=depth,
-            seconds=time.monotonic() - began,
-            properties=tuple(PropertyResult(p.name, p.kind, "incomplete", "bounded", None, p.span) for p in claims),
-            stopped_by="time",
-            flaws=instance.flaws,
-            notes=(late.describe(),),
-        )
+        result = replace(leave_open(instance, options, engine), distinct=distinct, generated=generated, depth=depth)
+        return replace(result, seconds=time.monotonic() - began, stopped_by="time", notes=(late.describe(),))
     finally:
         _reached.reset(token)

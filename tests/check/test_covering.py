@@ -6,14 +6,18 @@ from pathlib import Path
 import pytest
 
 from pyspec import run
+from pyspec.check import plan
 from pyspec.check.covering.reduction import Covering
 from pyspec.check.driver import EngineChoice
+from pyspec.check.larger import hunt
 from pyspec.check.options import SearchOptions
 from pyspec.check.plan import covering
 from pyspec.check.plan import covering_attempts as attempts
-from pyspec.lang import load_text
+from pyspec.lang import load_spec, load_text
 from pyspec.model.instances.instance import instantiate
 from pyspec.native.search import engine
+from pyspec.run.search import further
+from tests.native.thread_ranks import run_on_ranks
 
 #: Any subset of 40 messages may have been sent, so the full search never ends. Nor does it get beyond a few steps.
 CHATTER = """protocol chatter
@@ -171,6 +175,81 @@ def test_a_recheck_compares_the_values_of_the_other_variables(tmp_path, monkeypa
     monkeypatch.setattr("pyspec.check.plan.recheck.PLAIN_STATES", 500)
     result = check(tmp_path, SAFE, recheck=True, max_seconds=None)
     assert "the states apart from covered sets" in [claim.claim for claim in result.checked]
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize("text", [SAFE, BEATS], ids=["covered", "forgotten"])
+def test_ranks_share_the_reduced_search(tmp_path, text):
+    path = tmp_path / "protocol.pspec"
+    path.write_text(text)
+    instance = instantiate(load_spec(path))
+    saved = tmp_path / "saved"
+
+    def decide(rank):
+        options = SearchOptions(ranks=rank, hunt=True, draft=True, checkpoint=str(saved), max_states=5_000_000)
+        return plan.decide(instance, options, EngineChoice(engine.check)).result
+
+    first, second = run_on_ranks(2, decide)
+    assert first.verdict == second.verdict == "holds"
+    assert first.reduction is not None
+    assert not list(saved.iterdir())
+
+
+@pytest.mark.compiler
+def test_a_saved_search_is_removed_once_the_reduced_one_has_the_verdict(tmp_path):
+    saved = tmp_path / "saved"
+    result = check(tmp_path, SAFE, checkpoint=saved)
+    assert result.exit_code == 0
+    assert not list(saved.iterdir())
+
+
+@pytest.mark.compiler
+def test_a_saved_search_resumes_after_a_turn_that_decides_nothing(tmp_path, monkeypatch):
+    text = SAFE.replace("40", "19")
+    saved = tmp_path / "saved"
+    monkeypatch.setattr(attempts.CoveringAttempts, "_confirm", lambda *_: None)
+    assert check(tmp_path, text, checkpoint=saved, max_states=500_000).exit_code == 3
+    assert check(tmp_path, text, resume=saved).to_json()["distinct"] == 2**20 - 1
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize(("rates", "exit_code"), [("", 0), (" at 1..2", 3)], ids=["exact", "drifting"])
+def test_a_timed_model_is_reduced_if_ticks_decide_it(tmp_path, rates, exit_code):
+    timed = f"""clocks tick{rates}
+role Node:
+    timer alarm: 3 = 3
+    has_rung: bool = false
+    on timeout alarm: has_rung = true
+reachable rings: exists n in Node: n.has_rung
+model ci: Node = 1
+"""
+    result = check(tmp_path, SAFE + timed, model="ci", max_states=1_000_000)
+    assert result.exit_code == exit_code
+    assert ("reduction" in result.to_json()) == (exit_code == 0)
+
+
+#: By default it has a few states.
+GROWING = SAFE.replace("40", "NOTES").replace("chatter", "chatter\nconst NOTES: int = 2")
+
+
+@pytest.mark.compiler
+@pytest.mark.parametrize(("may_reduce", "evidence"), [(True, "exhaustive"), (False, "sampled")])
+def test_a_further_model_is_reduced_before_it_is_left_to_a_sample(tmp_path, monkeypatch, may_reduce, evidence):
+    monkeypatch.setattr(further, "WORK", 1.0)
+    result = check(tmp_path, GROWING + "model ci\nmodel large: NOTES = 40\n", hunt=may_reduce, engine="auto")
+    (row,) = result.to_json()["further"]
+    assert row["evidence"] == evidence
+    assert ("holds in all 41 states after its reduction" in result.text) == may_reduce
+
+
+@pytest.mark.compiler
+def test_a_hunt_decides_a_larger_model_without_its_covered_states(tmp_path, monkeypatch, unoptimized):
+    monkeypatch.setattr(hunt, "USUAL_WORK", 60_000_000)
+    text = SAFE.replace("1..40", "1..40 * SIZE - 38").replace("chatter", "chatter\nbound SIZE: int = 1")
+    text = text.replace("reachable hears_all: heard == 40", "").replace("heard < 40", "heard < 2")
+    larger = check(tmp_path, text, larger=True, max_seconds=None).to_json()["larger"]
+    decided = [model["sizes"] for model in larger["sampled"] if model["evidence"] == "exhaustive"]
+    assert {"SIZE": 2} in decided
 
 
 @pytest.mark.parametrize(

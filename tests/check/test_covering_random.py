@@ -22,6 +22,7 @@ from pyspec.model.traces.vacuity import list_antecedents
 from pyspec.native.search import engine
 from tests import sweeps
 from tests.core_validator import validate
+from tests.native.thread_ranks import run_on_ranks
 from tests.random_specs.forgetful import write_forgetful
 from tests.random_specs.growing import write_growing
 from tests.repository import ROOT
@@ -136,7 +137,7 @@ def test_a_fuller_state_can_do_all_that_an_emptier_one_can(seeds):
     sweeps.require_variety(len(counts) > 1, counts)
 
 
-def compare_searches(seed, folder):
+def compare_searches(seed, folder, ranks=0):
     """Returns the result of the search that skips covered states, or None if it has left the model to the full one."""
     path = folder / "growing.pspec"
     path.write_text(write_forgetful(seed) if seed % 5 == 4 else write_growing(seed, divides=seed % 5 == 0))
@@ -148,9 +149,13 @@ def compare_searches(seed, folder):
     expected, full = plan.decide(instance, replace(options, symmetry=False, max_states=5000), INTERPRETER)
     if expected.stopped_by:  # forging by steps can make too many states
         return None
-    attempts = CoveringAttempts(instance, names)
+
+    def decide(**changes):
+        search = EngineChoice(engine.check, is_required=True).search
+        return CoveringAttempts(instance, names).decide(search, replace(options, **changes))
+
     # With `recheck`, it raises unless the interpreter reaches the same values of the other variables.
-    result = attempts.decide(EngineChoice(engine.check, is_required=True).search, replace(options, recheck=True))
+    result = run_on_ranks(ranks, lambda rank: decide(ranks=rank))[0] if ranks else decide(recheck=True)
     if result is None:
         return None
     machine = Machine(full)
@@ -163,7 +168,7 @@ def compare_searches(seed, folder):
         return result
     assert list_verdicts(result) == list_verdicts(expected)
     assert result.idle_actions == expected.idle_actions
-    assert result.compared[0].evidence == ("bounded" if full.limits else "exhaustive")
+    assert ranks or result.compared[0].evidence == ("bounded" if full.limits else "exhaustive")
     assert list_vacuous(result.warnings) == list_vacuous(INTERPRETER.search(full, options).result.warnings)
     return result
 
@@ -180,6 +185,12 @@ def list_vacuous(warnings):
 @sweeps.run_each("covering_native")
 def test_both_searches_reach_the_same_values_and_verdicts(seed, tmp_path):
     compare_searches(seed, tmp_path)
+
+
+@pytest.mark.compiler
+@sweeps.run_each("covering_ranks")
+def test_several_ranks_reach_the_same_verdicts(seed, tmp_path):
+    compare_searches(seed, tmp_path, ranks=2 + seed % 2)
 
 
 @pytest.mark.compiler

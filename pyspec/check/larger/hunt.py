@@ -1,8 +1,9 @@
 """Shares a budget of work among the rungs of the ladder, until a violation that the file does not expect.
 
 Most bugs show within a second on the right rung, so the ladder is climbed quickly first. Then the small models are
-searched exhaustively, and the others are climbed with the rest of the work. Rungs are searched in order and their work
-is counted, so the result depends on the seed alone. With a time limit, each climb has twice the work of the one before.
+searched exhaustively, and those that become small without their covered states. The others are climbed with the rest of
+the work. Rungs are searched in order and their work is counted, so the result depends on the seed alone. With a time
+limit, each climb has twice the work of the one before.
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ from pyspec.check.options import WORK_PER_SECOND, SearchOptions
 from pyspec.check.plan.edges import ENDED_BY_BOUND, list_endless_runs
 from pyspec.check.plan.engines import Engines
 from pyspec.check.room import SearchedInstance
+from pyspec.lang.desugar.settings import DEADLOCK
 from pyspec.model.traces.result import SAFETY
 
 USUAL_WORK = 60 * WORK_PER_SECOND
@@ -113,6 +115,7 @@ class LargerHunt:
         work = int(FIRST_CLIMB * USUAL_WORK)
         spent = work - self._climb(work)
         self._search_small()
+        self._search_reduced()
         self._look_for_endless_runs()
         if not self._has_time_limit:
             spent += self._searches.compiled + self._small.spent
@@ -182,6 +185,23 @@ class LargerHunt:
         self._small.renew()
         self._exhaust(promising, rungs, PROMISING * self._work, int(PROMISING * self._work))
 
+    def _search_reduced(self) -> None:
+        """Checks the least models and the rungs without their covered states. That cannot decide progress."""
+        rungs = {self._fitted[rung].model: rung for rung in self._ladder if rung in self._fitted}
+        least = (model for start in self._starts for model in list_next_models(start))
+        decided = {model for model, searched in self._record.sampled.items() if not searched.result.guided}
+        small = SmallModels(self._searches, int(SMALL_MODEL * self._work), reduces=True)
+        for model in dict.fromkeys([*least, *rungs]):
+            if self._judge.has_decided or small.spent >= ALL_SMALL_MODELS * self._work:
+                return
+            claims = self._judge.list_claims(model)
+            progress = {*model.list_liveness(), DEADLOCK}
+            safety = [name for name in claims if name not in progress]
+            is_wanted = safety and model not in decided and self._judge.keep_written(model) == model
+            searched = small.search(model, safety) if is_wanted else None
+            if searched is not None and (searched.result.verdict == "violated" or safety == claims):
+                self._take_exhausted(model, rungs.get(model, model), searched)
+
     def _exhaust(
         self, waiting: list[LargerModel], rungs: Mapping[LargerModel, LargerModel], most: float, left: int = 0
     ) -> None:
@@ -193,16 +213,19 @@ class LargerHunt:
             searched = self._small.search(model, claims, left - self._small.spent) if is_wanted else None
             if searched is None:
                 continue
-            result, instance = searched
-            self._record.note_warnings(model, result.warnings)
-            if result.verdict == "violated":
-                self._judge.judge(model, LargerFinding(model, instance, result))
-                if self._judge.list_claims(model, is_exhaustive=True) != claims:  # the others are still to be decided
-                    waiting.insert(0, model)
-                continue
-            self._record.sampled[model] = searched
-            if all(prop.verdict == "holds" for prop in result.properties if prop.kind in SAFETY):
-                self._ladder.pop(rungs.get(model, model), None)
+            self._take_exhausted(model, rungs.get(model, model), searched)
+            if self._judge.list_claims(model, is_exhaustive=True) != claims:  # the others are still to be decided
+                waiting.insert(0, model)
+
+    def _take_exhausted(self, model: LargerModel, rung: LargerModel, searched: SearchedInstance) -> None:
+        result, instance = searched
+        self._record.note_warnings(model, result.warnings)
+        if result.verdict == "violated":
+            self._judge.judge(model, LargerFinding(model, instance, result))
+            return
+        self._record.sampled[model] = searched
+        if all(prop.verdict == "holds" for prop in result.properties if prop.kind in SAFETY):
+            self._ladder.pop(rung, None)
 
     def _look_for_endless_runs(self) -> None:
         """No search shows a run in which the rounds rise for ever. The walks that find one need no small model."""

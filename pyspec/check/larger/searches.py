@@ -102,10 +102,13 @@ class ModelSearches:
             self.samples[model] = result
         return result
 
-    def exhaust(self, model: LargerModel, claims: Collection[str], max_states: int) -> SearchedInstance | None:
+    def exhaust(
+        self, model: LargerModel, claims: Collection[str], max_states: int, only_reduced: bool = False
+    ) -> SearchedInstance | None:
         """The check of these properties and scenarios; None if it is cut short. Raises SpecError and OutOfTime."""
         options = SearchOptions(
             max_states=max_states,
+            only_reduced=only_reduced,
             max_seconds=min(self.require_time() or LONGEST_SEARCH, LONGEST_SEARCH),
             threads=1,  # so that the counterexample is the same every time
             symmetry=self._options.symmetry,

@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from pyspec.base.diagnostics import SpecError
+from pyspec.check.costs import REDUCED_STATE, rate_reducing
 from pyspec.check.larger.searches import ModelSearches
 from pyspec.check.larger.sizes import LargerModel
+from pyspec.check.options import WORK_PER_SECOND
 from pyspec.check.room import SearchedInstance
 from pyspec.model.traces.result import CheckResult
 
@@ -24,9 +26,13 @@ MOST_FAILURES = 2
 
 
 class SmallModels:
-    """The exhaustive searches of one hunt. Each may take `work`. Without a sample, a state costs `unsampled`."""
+    """The exhaustive searches of one hunt. Each may take `work`. Without a sample, a state costs `unsampled`.
 
-    def __init__(self, searches: ModelSearches, work: int, unsampled: float = 0) -> None:
+    If it `reduces`, a model counts as small if it is so without its covered states.
+    """
+
+    def __init__(self, searches: ModelSearches, work: int, unsampled: float = 0, *, reduces: bool = False) -> None:
+        self._reduces = reduces
         self._unsampled = unsampled
         self._searches = searches
         self._work = work
@@ -48,9 +54,12 @@ class SmallModels:
         if is_hopeless or not (costs or self._unsampled):
             return None
         cost = VISITS_PER_STATE * min(costs) if costs else self._unsampled
+        if self._reduces:
+            cost *= REDUCED_STATE
+            self.spent += int(rate_reducing(model.start.spec) * WORK_PER_SECOND)
         most = min(int(max(self._work, left * self.is_promising(model)) / cost) + 1, MOST_STATES)
         try:
-            searched = self._searches.exhaust(model, claims, most)
+            searched = self._searches.exhaust(model, claims, most, self._reduces)
         except SpecError:  # such as an `assume` that rules out these sizes; the ladder reports it
             return None
         self.spent += int(cost * (searched.result.distinct if searched else most))

@@ -87,7 +87,7 @@ def decide(
         from pyspec.check.plan.forgetting import ForgettingSearch
 
         ledger.search_own = forgetting = ForgettingSearch(instance, options, engines.search)
-    if engines.is_native and may_cover(instance, options):
+    if options.only_reduced or (engines.is_native and options.hunt and may_cover(instance, options)):
         objections = forgetting.objections if forgetting else None
         ledger.search_own = CoveringSearch(ledger.search_own, engines.search, objections)
     watch = None

@@ -3,8 +3,10 @@
 The full search begins, so a small model keeps its counts and its shortest counterexamples. If it lasts, it pauses for a
 *turn* of the rival. A rival that decides all claims has the result. Otherwise the full search goes on where it was.
 
-A turn starts from the initial states, and takes a small share of the time that the full search has had. A rival that
-reaches the same depth much sooner, or with far fewer states, is likely to finish first. Its turn is then much longer.
+A turn starts from the initial states, and takes a small share of the time that the full search is expected to need. A
+rival that reaches the same depth much sooner, or with far fewer states, is likely to finish first, and gets much more.
+
+A caller that counts its work, and has found a model too large, can ask for the rival alone (`only_reduced`).
 """
 
 from __future__ import annotations
@@ -12,14 +14,16 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from pyspec.base import system
 from pyspec.base.extrapolation import estimate_total
 from pyspec.check.claims import claims_of
-from pyspec.check.options import SearchOptions
+from pyspec.check.options import RivalHasEnded, SearchOptions
+from pyspec.check.out_of_time import leave_open
 from pyspec.check.plan.ledger import InstanceSearch, Ledger
-from pyspec.check.realtime.gaps import is_timed
+from pyspec.check.realtime.gaps import find_gaps, is_timed
 from pyspec.check.room import SearchedInstance
 from pyspec.lang import core
 from pyspec.model.instances.instance import Instance
@@ -43,8 +47,17 @@ LEAST_SPEEDUP, LEAST_GAIN = 2, 10
 def may_cover(instance: Instance, options: SearchOptions) -> bool:
     """Whether the main search may have a rival. It has none if its counts are compared, or it is of a special kind."""
     is_compared = (instance.model.expects and not instance.overridden) or instance.flaws or instance.spec.origin
-    is_special = options.folder or options.guided or options.bitstate or options.partial_order or options.ranks
-    return options.hunt and not (is_compared or is_special or instance.view or is_timed(instance.spec))
+    is_special = options.guided or options.bitstate or options.partial_order or instance.view
+    # Each part of a search that is resumed again and again would lose the same turn.
+    return not (is_compared or is_special or options.resume or _needs_more_than_ticks(instance))
+
+
+def _needs_more_than_ticks(instance: Instance) -> bool:
+    """Then further searches decide for continuous time, and their budgets follow from the count of the full one."""
+    if not is_timed(instance.spec):
+        return False
+    gaps = find_gaps(instance.spec, claims_of(instance.spec), instance.limits)
+    return gaps.loses_runs or not gaps.is_unit_rate
 
 
 class CoveringSearch:
@@ -67,18 +80,13 @@ class CoveringSearch:
             return self._search_own(instance, options)
         self._has_begun = True
         rival = _Rival(instance, options, self._search, self._objections)
+        if options.only_reduced:
+            return SearchedInstance(rival.search_alone(), instance)
         try:
             result, instance = self._search_own(instance, replace(options, rival=rival))
-        except _RivalHasEnded as end:
+        except RivalHasEnded as end:
             return SearchedInstance(end.result, instance)
         return SearchedInstance(rival.complete(result), instance)
-
-
-class _RivalHasEnded(Exception):
-    """The rival has the result, so the full search need not go on."""
-
-    def __init__(self, result: CheckResult) -> None:
-        self.result = result
 
 
 class _TurnIsOver(Exception):
@@ -97,7 +105,7 @@ class _Rival:
         self, instance: Instance, options: SearchOptions, search: InstanceSearch, objections: ForgetObjections | None
     ) -> None:
         self._instance = instance
-        self._options = options
+        self._options = replace(options, checkpoint=None)  # the folder holds the full search
         self._search = search
         self._objections = objections
         self._claims = claims_of(instance.spec, options.only)
@@ -110,42 +118,59 @@ class _Rival:
             claim.kind != "law" and claim not in self._need_graph for claim in self._claims
         )
         self._due: float | None = FIRST_TURN if has_work else None
-        self._attempts: CoveringAttempts | None = None
+        self._has_had_turn = False
+        self._expected = 0.0  # the CPU seconds of the whole full search, if there is an estimate
         self._decided: CheckResult | None = None
 
     def is_due(self, totals: Sequence[int], expanded: int) -> bool:
-        spent = _read_cpu() - self._cpu_of_others
+        spent = self._options.agree(_read_cpu() - self._cpu_of_others)
         if self._due is None or spent < self._due:
             return False
         states = estimate_total(totals)
-        return states is None or spent * max(states / max(expanded, 1), 1) >= SHORT_SEARCH
+        self._expected = spent * max((states or 0) / max(expanded, 1), 1)
+        return states is None or self._expected >= SHORT_SEARCH
 
     def take_turn(self, totals: Mapping[int, int]) -> None:
-        from pyspec.check.plan.covering_attempts import CoveringAttempts
-
-        spent = _read_cpu() - self._cpu_of_others
-        names = tuple(claim.name for claim in self._claims if claim not in self._need_graph)
-        self._attempts = attempts = self._attempts or CoveringAttempts(self._instance, names, self._objections)
+        spent = self._options.agree(_read_cpu() - self._cpu_of_others)
+        self._has_had_turn = True
         self._due = None
+        # Each turn starts anew, so one that is sure to come is better taken now. Estimates tend to be low.
+        earned = max(spent, min(self._expected, TURN_FACTOR * spent))
         try:
-            self._decided = attempts.decide(
-                self._limit_turn(spent, totals), self._options.deduct(self._count_seconds())
+            self._decided = self._attempts.decide(
+                self._limit_turn(spent, earned, totals), self._options.deduct(self._count_seconds())
             )
         except _TurnIsOver:
-            self._due = TURN_FACTOR * spent
+            self._due = TURN_FACTOR * earned
         finally:
             self._cpu_of_others = _read_cpu() - spent
         if self._decided is None:
             return
         has_failed = self._decided.error or (ended_at_violation(self._decided) and not self._options.keep_going)
         if self._is_enough or has_failed:
-            raise _RivalHasEnded(self._add_open_claims(self._decided))
+            raise RivalHasEnded(self._add_open_claims(self._decided))
         if self._options.tell and self._decided.verdict == "holds" and not self._decided.doubts:
             self._options.tell(f"safety holds; the search goes on for {self._name_rest()}")
 
+    def search_alone(self) -> CheckResult:
+        """The result without the full search. The attempts share the budget of states."""
+        most = self._options.max_states
+        seen = 0
+
+        def search(instance: Instance, options: SearchOptions) -> SearchedInstance:
+            nonlocal seen
+            searched = self._search(instance, replace(options, max_states=most and max(most - seen, 1)))
+            seen += searched.result.distinct
+            return searched
+
+        is_possible = self._is_enough and may_cover(self._instance, self._options)
+        decided = self._attempts.decide(search, self._options) if is_possible else None
+        undecided = replace(leave_open(self._instance, self._options, "native"), distinct=seen)
+        return replace(decided or undecided, seconds=self._count_seconds())
+
     def complete(self, result: CheckResult) -> CheckResult:
         """The result of the full search. If that was stopped, it gets what the rival has decided, or why it has not."""
-        if not result.stopped_by or self._attempts is None:
+        if not result.stopped_by or not self._has_had_turn:
             return result
         ledger = Ledger(result)
         if (decided := self._decided) is None:
@@ -159,13 +184,20 @@ class _Rival:
         ledger.state(notes=(f"safety was decided first; all states are needed for {self._name_rest()}", *decided.notes))
         return ledger.result
 
+    @cached_property
+    def _attempts(self) -> CoveringAttempts:
+        from pyspec.check.plan.covering_attempts import CoveringAttempts
+
+        names = tuple(claim.name for claim in self._claims if claim not in self._need_graph)
+        return CoveringAttempts(self._instance, names, self._objections)
+
     def _count_seconds(self) -> float:
         return time.monotonic() - self._began
 
     def _name_rest(self) -> str:
         return ", ".join(claim.name for claim in self._need_graph) or "whether the design can get stuck"
 
-    def _limit_turn(self, spent: float, totals: Mapping[int, int]) -> InstanceSearch:
+    def _limit_turn(self, spent: float, earned: float, totals: Mapping[int, int]) -> InstanceSearch:
         """A search that raises _TurnIsOver. The time of compilers does not count, since a turn cannot do without."""
         used = 0.0
         behind = 0.0  # the part of that time in which the rival was not ahead
@@ -178,7 +210,7 @@ class _Rival:
 
             def watch(distinct: int, generated: int, depth: int, queue: int) -> None:
                 nonlocal used, behind, last, level, is_ahead
-                now = time.process_time()
+                now = options.agree(time.process_time())
                 used += now - (last or now)
                 behind += 0 if is_ahead else now - (last or now)
                 last = now
@@ -187,7 +219,7 @@ class _Rival:
                     of_full = totals.get(depth, 0)
                     is_faster = LEAST_SPEEDUP * (used - before) <= spent * of_full / max(totals.values())
                     is_ahead = depth > max(totals) or is_faster or LEAST_GAIN * distinct <= of_full
-                if used > spent * LONG_TURN or (not is_ahead and behind > spent * SHORT_TURN):
+                if used > spent * LONG_TURN or (not is_ahead and behind > earned * SHORT_TURN):
                     raise _TurnIsOver
                 if is_ahead and self._options.progress:
                     self._options.progress(distinct, generated, depth, queue)

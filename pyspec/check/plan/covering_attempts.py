@@ -21,7 +21,7 @@ from pyspec.check.forgetting.full_runs import FullRuns
 from pyspec.check.forgetting.guessed_rules import MOST_GUESSING, GuessedRule, add_rules, guess_rules, keep_unrefuted
 from pyspec.check.forgetting.objections import ForgetObjections
 from pyspec.check.forgetting.rules import ForgetRules
-from pyspec.check.options import SearchOptions
+from pyspec.check.options import Ranks, SearchOptions
 from pyspec.check.plan.beyond import is_out_of_room
 from pyspec.check.plan.forgetting import DROPPED_RULE, ForgettingSearch
 from pyspec.check.plan.ledger import InstanceSearch
@@ -36,6 +36,8 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, StateReduction
 from pyspec.model.traces.sample import StateSample
 from pyspec.model.traces.vacuity import is_called_vacuous
+
+UNWRITTEN = "E0907"
 
 
 class _GuessIsDropped(Exception):
@@ -56,22 +58,31 @@ class CoveringAttempts:
 
     def decide(self, search: InstanceSearch, options: SearchOptions) -> CheckResult | None:
         """The result with the runs of the full model. None if a budget ends the search, or it cannot be trusted."""
-        with suppress(SpecError, RecursionError, MemoryError):  # the full search may still succeed
-            if not self._has_guessed:
-                self._has_guessed = True
-                self._guesses = self._guess(min(MOST_GUESSING, (options.max_seconds or math.inf) / 2))
-            while result := self._search_once(search, options):
-                if result.stopped_by == "interrupt":
-                    raise KeyboardInterrupt
-                # The fullest states are the first to exceed a capacity. That is no reason to end the full search.
-                if result.stopped_by or (result.error and is_out_of_room(result.error)):
-                    return None
-                if confirmed := self._confirm(result):
-                    return confirmed
-                if not self._covering.allows_strict:
-                    return None
-                self._covering = replace(self._covering, allows_strict=False)
-                options = options.deduct(result.seconds)
+        try:
+            return self._decide(search, options)
+        except (SpecError, RecursionError, MemoryError) as problem:  # the full search may still succeed
+            is_of_machine = not isinstance(problem, SpecError) or problem.diagnostics[0].code == UNWRITTEN
+            if options.ranks is not None and is_of_machine:  # the other ranks would wait for this one
+                raise
+            return None
+
+    def _decide(self, search: InstanceSearch, options: SearchOptions) -> CheckResult | None:
+        if not self._has_guessed:
+            self._has_guessed = True
+            guesses = self._guess(min(MOST_GUESSING, (options.max_seconds or math.inf) / 2))
+            self._guesses = _keep_common(guesses, options.ranks) if options.ranks else guesses
+        while result := self._search_once(search, options):
+            if result.stopped_by == "interrupt":
+                raise KeyboardInterrupt
+            # The fullest states are the first to exceed a capacity. That is no reason to end the full search.
+            if result.stopped_by or (result.error and is_out_of_room(result.error)):
+                return None
+            if confirmed := self._confirm(result):
+                return confirmed
+            if not self._covering.allows_strict:
+                return None
+            self._covering = replace(self._covering, allows_strict=False)
+            options = options.deduct(result.seconds)
         return None
 
     def explain_failure(self) -> tuple[str, ...]:
@@ -182,6 +193,13 @@ def _make_room(full: Instance) -> Instance:
         return full
     widening = Widening.of(full)
     return widening.widen(widening.keep_harmless({"set": max(SPACIOUS["set"], full.widened.get("set", 0))}))
+
+
+def _keep_common(guesses: dict[str, list[GuessedRule]], ranks: Ranks) -> dict[str, list[GuessedRule]]:
+    """Guessing has a time limit, so a slower rank may have other guesses."""
+    own = {pool: [rule.line for rule in rules] for pool, rules in guesses.items()}
+    every = ranks.allgather(own)
+    return {pool: rules for pool, rules in guesses.items() if all(lines.get(pool) == own[pool] for lines in every)}
 
 
 def _describe(reduction: StateReduction) -> str:

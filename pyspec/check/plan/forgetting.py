@@ -45,7 +45,7 @@ WITNESS_STATES = {"native": 300_000, "python": 3_000}
 class ForgettingSearch:
     """Makes the searches of one check. What one has learned about the rules holds for the later ones.
 
-    Unless it `explains`, a warning does not get a search for a better run.
+    Unless it `explains`, a warning does not get a search for a better run. Then several ranks can use the rules too.
     """
 
     def __init__(
@@ -58,13 +58,15 @@ class ForgettingSearch:
 
     def __call__(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """A result with the verdicts and the runs of the full model."""
-        if obstacle := name_obstacle(instance, options):
+        if obstacle := name_obstacle(instance, options if self.explains else replace(options, ranks=None)):
             result, instance = self.search(instance, options)
             note = f"no message is forgotten with {obstacle}"
             return SearchedInstance(replace(result, notes=(*result.notes, note)), instance)
         attempts = _ForgettingAttempts(self, instance, options)
-        attempts.run()
-        self.objections.tidy(options)
+        try:
+            attempts.run()
+        finally:
+            self.objections.tidy(options)
         for number, (reason, run) in sorted(self.objections.dropped.items()):
             if number < len(instance.forgets):
                 message = f"this rule is not used: {reason}"

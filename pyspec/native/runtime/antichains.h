@@ -1,14 +1,15 @@
 /* The table of a search that skips covered states (cover.h). The fingerprint of the rest of a state leads to a chain: the
  * elements of those states with this rest that no other is known to cover.
  *
- * Invariant: an entry is removed only for one with more elements that covers it. */
+ * Invariant: an entry is removed only for a state with more elements that covers it, and that is added or covered in turn. */
 #ifndef PYSPEC_ANTICHAINS_H
 #define PYSPEC_ANTICHAINS_H
 
 #define SHARDS 256     /* each has a lock, and grows by itself */
 #define MOST_IMAGES 24 /* of one state; to try fewer permutations than there are only leaves some covered states in */
 
-typedef struct { U key, *entries; uint32_t used, room; /* words */ } Chain;
+/* An entry is `folded` and the `words` of a bit set. The latest entry is last, and is tried first, since it covers most. */
+typedef struct { U key, *entries; uint32_t count, room, words; } Chain;
 typedef struct __attribute__((aligned(64))) { pthread_mutex_t lock; Chain *chain; U slots, count; } Shard;
 typedef struct { U *words, used, room; } Buffer;
 
@@ -22,7 +23,7 @@ typedef struct Antichains {
 /* A state as the table sees it: its elements under each permutation that gives its rest the least fingerprint. */
 typedef struct { U key; int count; Elements image[MOST_IMAGES]; } Images;
 
-#define ENTRY_WORDS(e) (1 + (e)->words)
+#define STRIDE(c) (1 + (U)(c)->words)
 
 /* realloc, within the memory that the table of fingerprints may take. If that fails, it stops the search. */
 static void *enlarge(Search *g, void *old, U old_bytes, U bytes) {
@@ -53,43 +54,76 @@ static int make_slot(Search *g, Shard *shard) {
     return 1;
 }
 
-/* Whether an entry covers a state, and has at least `surplus` more elements. */
-static int is_in_chain(const Chain *c, const Images *state, unsigned surplus) {
-    for (U at = 0; at < c->used; at += ENTRY_WORDS((Elements *)(c->entries + at))) {
-        const Elements *entry = (Elements *)(c->entries + at);
-        for (int i = 0; i < state->count && entry->size >= state->image->size + surplus; i++)
-            if (is_subset(state->image + i, entry)) return 1;
+/* Gives the entries and the images the same number of words. Returns 0 without memory. */
+static int fit_words(Search *g, Chain *c, Images *state) {
+    U words = c->words;
+    for (int i = 0; i < state->count; i++)
+        if (state->image[i].words > words) words = state->image[i].words;
+    for (Elements *image = state->image; image < state->image + state->count; image++)
+        while (image->words < words) image->bits[image->words++] = 0;
+    if (words > c->words && c->room) {
+        U *wider = enlarge(g, c->entries, c->room * STRIDE(c) * sizeof(U), c->room * (1 + words) * sizeof(U));
+        if (!wider) return 0;
+        for (U at = c->count; at--;) {
+            memmove(wider + at * (1 + words), wider + at * STRIDE(c), STRIDE(c) * sizeof(U));
+            memset(wider + at * (1 + words) + STRIDE(c), 0, (words - c->words) * sizeof(U));
+        }
+        c->entries = wider;
     }
-    return 0;
+    c->words = words;
+    return 1;
 }
 
-/* Removes the entries that a state covers, and puts it first, since the latest states cover most. 0 without memory. */
-static int add_to_chain(Search *g, Chain *c, const Images *state) {
-    U kept = 0, words = ENTRY_WORDS(state->image);
-    for (U at = 0, n; at < c->used; at += n) {
-        const Elements *entry = (Elements *)(c->entries + at);
-        int is_covered = 0;
-        n = ENTRY_WORDS(entry);
-        for (int i = 0; i < state->count && !is_covered; i++) is_covered = is_subset(entry, state->image + i);
-        if (is_covered) continue;
-        if (kept != at) memmove(c->entries + kept, entry, n * sizeof(U));
-        kept += n;
+enum { UNRELATED, FULLER, EMPTIER, SAME };
+
+/* What an entry is, compared with an image. */
+FN int compare_entry(const U *entry, const Elements *image) {
+    U more = 0, less = 0;
+    for (unsigned i = 0; i < image->words; i++) {
+        more |= entry[1 + i] & ~image->bits[i];
+        less |= image->bits[i] & ~entry[1 + i];
     }
-    c->used = kept;
-    if (kept + words > c->room) {
-        U room = kept + kept / 2 + words, *larger = enlarge(g, c->entries, c->room * sizeof(U), room * sizeof(U));
+    return (less ? 0 : FULLER) | (more ? 0 : EMPTIER);
+}
+
+/* Moves `at` down to the next entry that covers an image or is covered by it, and returns what that entry is. */
+FN int find_related(const Chain *c, const Elements *image, U *at) {
+    const U folded = image->folded, stride = STRIDE(c), *entries = c->entries;
+    for (U i = *at; i--;) {
+        const U *entry = entries + i * stride, both = *entry & folded;
+        int relation = both == folded || both == *entry ? compare_entry(entry, image) : UNRELATED;
+        if (relation) return *at = i, relation;
+    }
+    return UNRELATED;
+}
+
+/* Adds a state, unless an entry covers it, and removes the entries that it covers. Returns whether it is added. */
+static int add_to_chain(Search *g, Chain *c, Images *state) {
+    /* With room for the state, it is safe to remove an entry before the state is known to be new. */
+    if (!fit_words(g, c, state)) return 0;
+    const U bytes = STRIDE(c) * sizeof(U);
+    if (c->count == c->room) {
+        U room = c->room + c->room / 2 + 1, *larger = enlarge(g, c->entries, c->room * bytes, room * bytes);
         if (!larger) return 0;
         c->entries = larger;
         c->room = room;
     }
-    memmove(c->entries + words, c->entries, kept * sizeof(U));
-    memcpy(c->entries, state->image, words * sizeof(U));
-    c->used += words;
+    for (const Elements *image = state->image; image < state->image + state->count; image++) {
+        U at = c->count;
+        for (int relation; (relation = find_related(c, image, &at));) {
+            if (relation != EMPTIER) return 0;
+            U *entry = c->entries + at * STRIDE(c);
+            memmove(entry, entry + STRIDE(c), (--c->count - at) * bytes);
+        }
+    }
+    U *entry = c->entries + c->count++ * STRIDE(c);
+    *entry = state->image->folded;
+    memcpy(entry + 1, state->image->bits, c->words * sizeof(U));
     return 1;
 }
 
 /* Adds a state, unless an entry covers it or the search stops. Returns whether it did. */
-static int antichains_insert(Search *g, const Images *state) {
+static int antichains_insert(Search *g, Images *state) {
     Shard *shard = g->antichains->shard + state->key % SHARDS;
     int is_added = 0;
     pthread_mutex_lock(&shard->lock);
@@ -97,19 +131,26 @@ static int antichains_insert(Search *g, const Images *state) {
         Chain *c = find_chain(shard, state->key);
         shard->count += !c->key;
         c->key = state->key;
-        is_added = !is_in_chain(c, state, 0) && add_to_chain(g, c, state);
+        is_added = add_to_chain(g, c, state);
     }
     pthread_mutex_unlock(&shard->lock);
     return is_added;
 }
 
 /* Whether a state with more elements has come since this one was added. */
-static int is_overtaken(Search *g, const Images *state) {
+static int is_overtaken(Search *g, Images *state) {
     Shard *shard = g->antichains->shard + state->key % SHARDS;
+    int relation = UNRELATED;
     pthread_mutex_lock(&shard->lock);
-    int is_covered = shard->slots && is_in_chain(find_chain(shard, state->key), state, 1);
+    Chain *c = shard->slots ? find_chain(shard, state->key) : NULL;
+    if (c && c->key && fit_words(g, c, state))
+        for (int i = 0; i < state->count && !relation; i++) {
+            U at = c->count;
+            do relation = find_related(c, state->image + i, &at);
+            while (relation == EMPTIER);
+        }
     pthread_mutex_unlock(&shard->lock);
-    return is_covered;
+    return relation == FULLER; /* the SAME entry would have been removed for a fuller one */
 }
 
 /* Returns 0 without memory. */

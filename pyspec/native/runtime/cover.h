@@ -67,7 +67,7 @@ static void add_image(Search *g, const S *s, const Perm *p, Images *to) {
     if (!to->count || key < to->key) to->key = key, to->count = 0;
     if (key != to->key || to->count == MOST_IMAGES) return;
     Elements *image = to->image + to->count++;
-    image->size = image->words = 0;
+    image->folded = image->size = image->words = 0;
     list_elements(&g->antichains->ids, s, p, image);
 }
 
@@ -99,6 +99,9 @@ static int is_new(Cx *cx, const Entry *e) {
     Images images;
     unpack_words(e->w, LENGTH(e->n), &s);
     list_images(cx->g, &s, &images);
+#ifdef RANKS /* states that can cover one another have the same key, and so the same owner */
+    if (is_posted(cx->g, e, images.key, second_fingerprint(e))) return 0;
+#endif
     return antichains_insert(cx->g, &images);
 }
 

@@ -12,8 +12,8 @@ typedef struct {
     Search *g;
 } Numbering;
 
-/* `size` elements, in `words` words of which the last is not 0. The chains of cover.h hold only those words. */
-typedef struct { uint32_t size, words; U bits[MOST_ELEMENTS / 64]; } Elements;
+/* `size` elements, in `words` words. `folded` is the union of those words, which tells most sets apart at a glance. */
+typedef struct { uint32_t size, words; U folded, bits[MOST_ELEMENTS / 64]; } Elements;
 
 /* The slot that has a key, or else the empty one where it belongs. */
 FN U find_element(const Numbering *ids, U key) {
@@ -42,14 +42,8 @@ FN void add_element(Numbering *ids, Elements *to, U set, U code) {
     U bit = ids->slot[at].bit;
     while (to->words <= bit / 64) to->bits[to->words++] = 0;
     to->bits[bit / 64] |= (U)1 << bit % 64;
+    to->folded |= (U)1 << bit % 64;
     to->size++;
-}
-
-FN int is_subset(const Elements *a, const Elements *b) {
-    if (a->size > b->size || a->words > b->words) return 0;
-    for (unsigned i = a->words; i--;)
-        if (a->bits[i] & ~b->bits[i]) return 0;
-    return 1;
 }
 
 #endif

@@ -13,10 +13,11 @@
 typedef struct { U *word, n, room; } Box;
 struct Ranks { U rank, size, waiting, recent[RECENT]; Box box[]; };
 
-FN U second_fingerprint(const U *w, unsigned n) {
+static U second_fingerprint(const Entry *e) {
+    if (ONE_WORD) return e->fp;
     U mixed[W_MAX];
-    for (unsigned i = 0; i < n; i++) mixed[i] = mix(w[i]);
-    return fingerprint_words(mixed, n);
+    for (unsigned i = 0; i < e->n; i++) mixed[i] = mix(e->w[i]);
+    return fingerprint_words(mixed, e->n);
 }
 
 static U shared_position(const Search *g, U at) { return at * g->ranks->size + g->ranks->rank; }
@@ -34,23 +35,29 @@ static void post(Search *g, Box *b, const Entry *e) {
     g->ranks->waiting += e->n + 1;
 }
 
-/* Returns 1 if the state is new and belongs to this rank. Every rank generates all initial states itself. */
+/* Leaves a state to the owner of a key, unless that is this rank. Every rank generates all initial states itself. */
+static int is_posted(Search *g, const Entry *e, U key, U second) {
+    struct Ranks *r = g->ranks;
+    U owner = (U)((UU)mix(key) * r->size >> 64), *sent = r->recent + e->fp % RECENT;
+    if (owner == r->rank) return 0;
+    if (*sent != second && e->parent != NO_PARENT) post(g, r->box + owner, e);
+    *sent = second;
+    return 1;
+}
+
+#ifndef COVERED
+/* Returns 1 if the state is new and belongs to this rank. */
 static int is_new(Cx *cx, const Entry *e) {
     Search *g = cx->g;
-    struct Ranks *r = g->ranks;
-    U owner = (U)((UU)mix(e->fp) * r->size >> 64), second = ONE_WORD ? e->fp : second_fingerprint(e->w, e->n);
-    if (owner != r->rank) {
-        U *sent = r->recent + e->fp % RECENT;
-        if (*sent != second && e->parent != NO_PARENT) post(g, r->box + owner, e);
-        *sent = second;
-        return 0;
-    }
+    U second = second_fingerprint(e);
+    if (is_posted(g, e, e->fp, second)) return 0;
     if (g->table.log2 == g->table.max_log2 && g->table.count + 4 * BATCH > g->table.limit) g->stop = S_MEMORY;
     if (g->stop) return 0;
     int fresh = table_insert(&g->table, e->fp, 0) + (!ONE_WORD && table_insert(&g->table, second, 0));
     cx->inserted += fresh == 2;
     return fresh > 0;
 }
+#endif
 
 /* 0, or an errno. */
 API int rank_open(Search *g, U rank, U size) {

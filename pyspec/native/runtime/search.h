@@ -18,7 +18,8 @@ void close_level(Search *g) {}
 #ifdef RANKS
 #define SKIPS_LOOKUPS 0 /* a state has a second fingerprint there */
 static int is_new(Cx *cx, const Entry *e);
-static U shared_position(const Search *g, U at);
+static int is_posted(Search *g, const Entry *e, U key, U second);
+static U second_fingerprint(const Entry *e), shared_position(const Search *g, U at);
 #else
 #define SKIPS_LOOKUPS REUSE
 #define shared_position(g, at) (at)

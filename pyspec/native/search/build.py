@@ -47,7 +47,7 @@ CORRECTIONS = 0
 #: Today's `runtime_digest`, and that of 0.3.0, whose saved searches resume. After a change, enter the new digest
 #: only if fingerprints and representatives stay as they are, and the earlier files can still be read.
 SAME_SEARCHES = {
-    "72a724c8d262912e933340c23de7255c69fbd82379e76c77ec71ee4f1fc6ad75": (
+    "a2245e6ac41aa6145374bbcabf13208372dc7161f1d414362a0cfceb8543049e": (
         "1c2ef209c31a14786175fe73f037b9de365167d0ea8fa7dfaae36ede2b8bcef9"
     )
 }

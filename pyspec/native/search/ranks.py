@@ -12,11 +12,11 @@ import time
 from dataclasses import replace
 from typing import Any
 
-from pyspec.check.options import Ranks, SearchOptions
+from pyspec.check.options import NativeUnavailable, Ranks, RivalHasEnded, SearchOptions
 from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult
 from pyspec.native.codegen.model import Generated
-from pyspec.native.search.compiled import c_options, compile_model, raise_failure
+from pyspec.native.search.compiled import Compiled, c_options, compile_model, raise_failure
 from pyspec.native.search.levels import Levels
 from pyspec.native.search.library import NO_PARENT, S_STATES, S_TIME, U64, Finding, Options, P, Progress, Search
 from pyspec.native.search.outcome import outcome
@@ -33,6 +33,7 @@ class Shared(Search):
     def __init__(self, handle: c.CDLL, made: Generated, options: Options, ranks: Ranks) -> None:
         super().__init__(handle, made, options)
         self.ranks = ranks
+        self._totals: dict[int, int] = {}  # the states up to each depth
         handle.rank_take.restype = handle.rank_counters.restype = handle.rank_probes.restype = P
         if failed := handle.rank_open(self.handle, U64(ranks.rank), U64(ranks.size)):
             raise OSError(failed, os.strerror(failed))
@@ -77,6 +78,7 @@ class Shared(Search):
     def level(self, asked: SearchOptions, began: float, deciding: list[int] | None) -> bool:
         """Expands one level and returns whether to continue. Stops once the properties in `deciding` are decided."""
         state = before = self.progress()
+        self._totals[state.depth] = state.distinct
         more = True
         while more and not state.stop:
             more = self.exchange()
@@ -87,6 +89,9 @@ class Shared(Search):
             state = self.progress()
             if asked.progress:
                 asked.progress(state.distinct, state.generated, state.depth, state.queue)
+            is_going = not state.stop and state.queue
+            if asked.rival and is_going and asked.rival.is_due([*self._totals.values()], state.distinct - state.queue):
+                asked.rival.take_turn(self._totals)
         bad = self.ranks.allgather(self.lib.rank_bad(self.handle))
         self.lib.rank_end_level(self.handle, any(one & 1 for one in bad))
         if state.stop or self.progress().distinct == before.distinct:
@@ -102,11 +107,23 @@ def _has_arisen(by_rank: tuple[bool | None, ...]) -> bool | None:
     return None if None in by_rank else False
 
 
+def _compile(instance: Instance, asked: SearchOptions, ranks: Ranks) -> Compiled:
+    """If one rank fails, all raise, so that they can go on together with another search."""
+    try:
+        compiled = compile_model(instance, asked.symmetry, bool(asked.draft), asked, is_tuned=bool(instance.covered))
+    except NativeUnavailable as problem:
+        ranks.allgather(str(problem))
+        raise
+    if problems := [problem for problem in ranks.allgather(None) if problem is not None]:
+        raise NativeUnavailable(problems[0])
+    return compiled
+
+
 def check(instance: Instance, asked: SearchOptions, ranks: Ranks) -> CheckResult:
     """Runs this rank's part of a search and returns the combined result. If it raises, the caller must abort
     all ranks."""
     began, asked = time.perf_counter(), replace(asked, threads=1)
-    compiled = compile_model(instance, asked.symmetry, bool(asked.draft), asked)
+    compiled = _compile(instance, asked, ranks)
     made, levels = compiled.made, Levels(instance, asked, compiled.made, ranks)
     with tempfile.TemporaryDirectory(prefix="pyspec-") as folder, levels.claimed() as saved:
         options = c_options(replace(asked, checkpoint=saved, max_states=None), made, folder)
@@ -121,7 +138,12 @@ def check(instance: Instance, asked: SearchOptions, ranks: Ranks) -> CheckResult
                 if saved and ranks.allgather(time.perf_counter() >= due)[0] and not search.progress().stop:
                     levels.save(search)
                     due = time.perf_counter() + SAVE_SECONDS
-                going = search.level(asked, began, deciding if options.stop_when_decided else None)
+                try:
+                    going = search.level(asked, began, deciding if options.stop_when_decided else None)
+                except RivalHasEnded:
+                    if saved:
+                        levels.discard()
+                    raise
             raise_failure(search.progress())
             result = outcome(instance, asked, compiled, search, time.perf_counter() - began)
         if saved and not result.stopped_by:

@@ -61,6 +61,7 @@ def _make_row(model: FurtherModelReport, report: Report | None) -> ModelRow:
         "verdict": verdict,
         "evidence": model["evidence"],
         "distinct": model["distinct"],
+        "is_reduced": report is not None and "reduction" in report,
     }
 
 
@@ -75,6 +76,7 @@ def list_rows(report: Report) -> Iterator[Line]:
         if row["name"] != report["model"]:
             title = f"with {row['name']}" if "<=" in row["name"] else f"model {row['name']}"
             extent = _EXTENTS[row["evidence"]].format(plural(row["distinct"], "state"))
+            extent += " after its reduction" if row["is_reduced"] else ""
             style = _STYLES.get(row["verdict"], "yellow")
             yield Line.assemble(f"  {plain(title):<{NAME_COLUMNS}}  ", (row["verdict"], style), f" {extent}")
     if "larger" in report and report["larger"]["is_brief"] and not report["larger"]["found"]:

@@ -241,6 +241,7 @@ class ModelRow(TypedDict):
     verdict: str  # a word of the text, such as "holds" or, for a part of the states, "no violation"
     evidence: Evidence
     distinct: int
+    is_reduced: bool  # the count is that of a search that skipped covered states
 
 
 class LargerModelReport(TypedDict):

@@ -60,11 +60,12 @@ def add_further(first: Report, asked: Request, progress: ProgressLine | None, on
     request = Request(asked.path, engine=asked.engine, use_cache=asked.use_cache, larger=asked.larger)
     request = replace(request, threads=1 if asked.ranks else asked.threads, symmetry=asked.symmetry)
     request = replace(request, memory=asked.memory, max_states=asked.max_states, max_seconds=asked.max_seconds)
+    key = {"with": "further", "reduces": asked.hunt, **request.decides()}
     is_cacheable = request.use_cache and not (request.memory or request.max_states or request.max_seconds)
-    name = cache.key_of_search(request.path, {"with": "further", **request.decides()}) if is_cacheable else None
+    name = cache.key_of_search(request.path, key) if is_cacheable else None
     if name and (stored := cache.load(name)):
         return join_further(first, cast("FurtherReport", stored))
-    searches = _FurtherSearches(first, request.deduct(first["seconds"]), progress, on_report)
+    searches = _FurtherSearches(first, request.deduct(first["seconds"]), progress, on_report, asked.hunt)
     further = searches.run()
     if name and searches.is_repeatable:
         runner.remember(name, further, searches.spec)
@@ -73,7 +74,7 @@ def add_further(first: Report, asked: Request, progress: ProgressLine | None, on
 
 class _FurtherSearches:
     def __init__(
-        self, first: Report, request: Request, progress: ProgressLine | None, on_report: OnReport | None
+        self, first: Report, request: Request, progress: ProgressLine | None, on_report: OnReport | None, reduces: bool
     ) -> None:
         from pyspec.check.claims import claims_of
         from pyspec.run.search.rationed import RationedSearches
@@ -87,7 +88,7 @@ class _FurtherSearches:
         self._began = time.monotonic()
         # Half of a time limit, since this machine may be slower than the typical one.
         self._work = min(WORK, (request.max_seconds or 2 * WORK) / 2)
-        self._rationed = RationedSearches(self.spec, request.engine, progress)
+        self._rationed = RationedSearches(self.spec, request.engine, progress, reduces)
         self._further: FurtherReport = {"models": [], "unsearched": [], "larger": None, "is_interrupted": False}
         self._untested = {claim.name for claim in claims_of(self.spec)} - _name_tested(first)
         self.is_repeatable = True

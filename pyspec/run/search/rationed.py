@@ -1,4 +1,5 @@
-"""Searches a model with a given amount of work: exhaustively if that suffices, and else by a sample.
+"""Searches a model with a given amount of work: exhaustively if that suffices, with or without the covered states, and
+else by a sample.
 
 Work is counted in seconds of a typical core, and never timed, so every machine gets as far. An exhaustive search does
 not count its work, and the cost of a state differs by a factor of thousands among protocols. So the first sample of a
@@ -11,7 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.interrupts import pass_on_interrupt
-from pyspec.check.costs import rate_compiling, rate_interpreting
+from pyspec.check.costs import REDUCED_STATE, rate_compiling, rate_interpreting, rate_reducing
 from pyspec.check.options import WORK_PER_SECOND
 from pyspec.model.instances.instance import choose_model
 from pyspec.run.reports import exits
@@ -56,9 +57,10 @@ def is_decided(report: Report) -> bool:
 
 
 class RationedSearches:
-    """The searches of the models of one file."""
+    """The searches of the models of one file. Unless it `reduces`, all counts are those of the full search."""
 
-    def __init__(self, spec: core.Spec, engine: str, progress: ProgressLine | None) -> None:
+    def __init__(self, spec: core.Spec, engine: str, progress: ProgressLine | None, reduces: bool) -> None:
+        self._reduces = reduces
         self._spec = spec
         self._progress = progress
         self._is_native = engine != "python" and has_compiler()
@@ -93,6 +95,8 @@ class RationedSearches:
             report = self._exhaust(request, most, self._per_state, is_compiled=bool(seen))
             if not _may_go_on(report):
                 return report
+        if self._reduces and (reduced := self._search_reduced(request, work)):
+            return reduced
         return sampled or self._sample(request, end - self.spent - self.compiling)
 
     def interpret(self, request: Request, work: float) -> Report:
@@ -127,6 +131,19 @@ class RationedSearches:
         self.spent += setting_up + per_state * min(report["distinct"], most)
         self.is_repeatable &= report["stopped_by"] in (None, "states")
         return report
+
+    def _search_reduced(self, request: Request, work: float) -> Report | None:
+        """The report, if it decides the model. A failure takes no work from the later models, but is the last try."""
+        assert self._per_state is not None
+        per_state = REDUCED_STATE * self._per_state
+        before = self.spent
+        report = self._exhaust(replace(request, only_reduced=True), int(work / per_state) + 1, per_state, True)
+        if not _may_go_on(report):
+            self.spent += rate_reducing(self._spec)
+            return report
+        self.spent = before
+        self._reduces = not report["distinct"]  # without a state, it was only this model that allowed no reduction
+        return None
 
     def _sample(self, request: Request, work: float) -> Report:
         work = min(max(work, LEAST_SAMPLE), MOST_SAMPLE)
