@@ -8,8 +8,9 @@ from __future__ import annotations
 from pyspec.lang import core
 from pyspec.lang.core.walk import bodies, descendants
 
-#: A state of the search that skips covered states costs about as much as so many of the full search.
-REDUCED_STATE = 5
+#: A state of the search that skips covered states costs about as much as so many of the full search. Half of them are
+#: covered before their turn, and are never expanded.
+REDUCED_STATE = 2
 
 
 def count_nodes(spec: core.Spec) -> int:

@@ -53,6 +53,8 @@ LAST_CLIMB = 3
 SMALL_MODEL = 1 / 20
 ALL_SMALL_MODELS = 1 / 5
 FEWER_NODES = 1 / 4
+#: For one model without its covered states. All of those get as much as the small models, but not from the climbs.
+REDUCED_MODEL = 1 / 10
 #: For the exhaustive search of a model whose sample has met few new states. Only that finds a bug with a single run.
 PROMISING = 1 / 2
 #: For the walks beyond the bounds of one model. The interpreter takes them, and has its own unit.
@@ -190,7 +192,7 @@ class LargerHunt:
         rungs = {self._fitted[rung].model: rung for rung in self._ladder if rung in self._fitted}
         least = (model for start in self._starts for model in list_next_models(start))
         decided = {model for model, searched in self._record.sampled.items() if not searched.result.guided}
-        small = SmallModels(self._searches, int(SMALL_MODEL * self._work), reduces=True)
+        small = SmallModels(self._searches, int(REDUCED_MODEL * self._work), reduces=True)
         for model in dict.fromkeys([*least, *rungs]):
             if self._judge.has_decided or small.spent >= ALL_SMALL_MODELS * self._work:
                 return

@@ -179,7 +179,7 @@ class CoveringAttempts:
             result,
             properties=tuple(properties),
             warnings=tuple(one for one in result.warnings if one.code != DROPPED_RULE or one.span in written),
-            notes=(f"the search {_describe(self._reduction)}", *self._reduction.obstacles),
+            notes=(f"the search {_describe(self._reduction)}", *self._reduction.obstacles, *result.notes),
             widened=(),
             reduction=self._reduction,
             hunted=bool(result.error)

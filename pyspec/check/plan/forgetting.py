@@ -45,7 +45,8 @@ WITNESS_STATES = {"native": 300_000, "python": 3_000}
 class ForgettingSearch:
     """Makes the searches of one check. What one has learned about the rules holds for the later ones.
 
-    Unless it `explains`, a warning does not get a search for a better run. Then several ranks can use the rules too.
+    Unless it `explains`, no note names the rules, and a warning does not get a search for a better run. Then several
+    ranks can use the rules too.
     """
 
     def __init__(
@@ -128,7 +129,8 @@ class _ForgettingAttempts:
             self.full = widen_like(self.full, reduced)
             if confirmed := self._confirm(result, forgetting, rules):
                 self.ledger.make_main(self._with_open(confirmed, apart))
-                self.ledger.note(f"states are counted without obsolete messages ({plural(len(numbers), 'rule')})")
+                if self._owner.explains:
+                    self.ledger.note(f"states are counted without obsolete messages ({plural(len(numbers), 'rule')})")
                 if apart:
                     self._search_apart(apart)
                 return
