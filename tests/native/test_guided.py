@@ -123,6 +123,28 @@ def test_the_run_to_a_failed_assertion_is_shortened(tmp_path):
     assert "stir" not in result.to_json()["error_trace"]["text"]
 
 
+def test_a_run_is_shortened_across_a_step_with_many_outcomes(tmp_path):
+    text = """protocol safe
+var place: 0..5 = 0
+var code: 0..20 = 0
+var noise: 0..99 = 0
+action stir(n in 0..99):
+    noise = n
+action walk:
+    when place < 4
+    place += 1
+action dial:
+    when place == 4 and code == 0
+    any x in 1..20
+    code = x
+action open:
+    when code == 17
+    place = 5
+invariant shut: place < 5 or noise < 0
+"""
+    assert check(tmp_path, text).to_json()["properties"][0]["trace"]["length"] == 6
+
+
 def test_a_guessed_bound_of_a_tla_module_widens(tmp_path):
     (tmp_path / "Grow.cfg").write_text("INIT Init\nNEXT Next\nINVARIANT Short\n")
     (tmp_path / "Grow.tla").write_text(
