@@ -10,6 +10,7 @@ from pyspec.lang import load_text
 from pyspec.lang.queries import written
 from pyspec.lang.typing.infer import RULES, Start
 from pyspec.model.instances.instance import instantiate
+from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import explain
 from pyspec.model.traces.printing import with_values
 
@@ -127,3 +128,14 @@ def test_a_value_without_a_name_is_shown_as_the_language_writes_it():
     constants = instantiate(load_text(CONSTANTS + "true")).spec.consts
     texts = {decl.name: with_values(decl.default, {}) for decl in constants}
     assert texts == {"Quorum": "{{a, b}}", "GROUPS": "{{1}, {2, 3}}", "ORDER": "[true, false]", "PAIRS": "{(1, true)}"}
+
+
+def test_the_size_of_a_computed_set_comes_with_its_elements():
+    text = """protocol scores
+var best: 0..3 = 2
+def winners() -> set[0..3]: {n for n in 0..3 if n >= best}
+invariant one_winner: len(winners()) <= 1
+"""
+    instance = instantiate(load_text(text))
+    lines = explain(instance.spec.properties[0], Machine(instance).initial(), instance)
+    assert lines[1:] == ["    len(winners()) = 2", "    winners() = {2, 3}"]
