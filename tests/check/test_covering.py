@@ -204,12 +204,12 @@ def test_a_saved_search_is_removed_once_the_reduced_one_has_the_verdict(tmp_path
 
 
 @pytest.mark.compiler
-def test_a_saved_search_resumes_after_a_turn_that_decides_nothing(tmp_path, monkeypatch):
-    text = SAFE.replace("40", "19")
+def test_a_saved_search_resumes_after_a_turn_that_decides_nothing(tmp_path, monkeypatch, unoptimized):
+    text = SAFE.replace("40", "18")
     saved = tmp_path / "saved"
     monkeypatch.setattr(attempts.CoveringAttempts, "_confirm", lambda *_: None)
-    assert check(tmp_path, text, checkpoint=saved, max_states=500_000).exit_code == 3
-    assert check(tmp_path, text, resume=saved).to_json()["distinct"] == 2**20 - 1
+    assert check(tmp_path, text, checkpoint=saved, max_states=300_000).exit_code == 3
+    assert check(tmp_path, text, resume=saved).to_json()["distinct"] == 2**19 - 1
 
 
 @pytest.mark.compiler
