@@ -61,7 +61,7 @@ def _make_row(model: FurtherModelReport, report: Report | None) -> ModelRow:
         "verdict": verdict,
         "evidence": model["evidence"],
         "distinct": model["distinct"],
-        "is_reduced": report is not None and "reduction" in report,
+        "is_reduced": model["is_reduced"],
     }
 
 

@@ -337,6 +337,7 @@ class FurtherModelReport(TypedDict):
     name: str
     evidence: Evidence
     distinct: int
+    is_reduced: bool
     report: Report | None  # if it is a model of the file, and was decided or has failed
     doubts: list[DiagnosticReport]  # otherwise
 

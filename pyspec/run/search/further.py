@@ -261,6 +261,7 @@ def _describe_model(name: str, report: Report) -> FurtherModelReport:
         "name": name,
         "evidence": "sampled" if report.get("guided") else "exhaustive" if is_whole else "bounded",
         "distinct": report["distinct"],
+        "is_reduced": "reduction" in report,
         "report": report if counts else None,
         # A part of the states cannot show that a claim is vacuous.
         "doubts": [] if counts else [doubt for doubt in list_doubts(report) if doubt["code"] != VACUOUS],
