@@ -21,12 +21,12 @@ from pyspec.check.forgetting.full_runs import FullRuns
 from pyspec.check.forgetting.guessed_rules import MOST_GUESSING, GuessedRule, add_rules, guess_rules, keep_unrefuted
 from pyspec.check.forgetting.objections import ForgetObjections
 from pyspec.check.forgetting.rules import ForgetRules
-from pyspec.check.options import SearchOptions
+from pyspec.check.options import Ranks, SearchOptions
 from pyspec.check.plan.beyond import is_out_of_room
 from pyspec.check.plan.forgetting import DROPPED_RULE, ForgettingSearch
 from pyspec.check.plan.ledger import InstanceSearch
 from pyspec.check.plan.recheck import PLAIN_SECONDS, PLAIN_STATES
-from pyspec.check.renaming import try_action
+from pyspec.check.renaming import evaluated_properties, find_failures
 from pyspec.check.room import SearchedInstance
 from pyspec.check.shorten import shorten_to_error, shorten_to_goal, shortened
 from pyspec.check.widening import SPACIOUS, Widening
@@ -36,6 +36,8 @@ from pyspec.model.instances.instance import Instance
 from pyspec.model.traces.result import CheckResult, PropertyResult, StateReduction
 from pyspec.model.traces.sample import StateSample
 from pyspec.model.traces.vacuity import is_called_vacuous
+
+UNWRITTEN = "E0907"
 
 
 class _GuessIsDropped(Exception):
@@ -56,22 +58,31 @@ class CoveringAttempts:
 
     def decide(self, search: InstanceSearch, options: SearchOptions) -> CheckResult | None:
         """The result with the runs of the full model. None if a budget ends the search, or it cannot be trusted."""
-        with suppress(SpecError, RecursionError, MemoryError):  # the full search may still succeed
-            if not self._has_guessed:
-                self._has_guessed = True
-                self._guesses = self._guess(min(MOST_GUESSING, (options.max_seconds or math.inf) / 2))
-            while result := self._search_once(search, options):
-                if result.stopped_by == "interrupt":
-                    raise KeyboardInterrupt
-                # The fullest states are the first to exceed a capacity. That is no reason to end the full search.
-                if result.stopped_by or (result.error and is_out_of_room(result.error)):
-                    return None
-                if confirmed := self._confirm(result):
-                    return confirmed
-                if not self._covering.allows_strict:
-                    return None
-                self._covering = replace(self._covering, allows_strict=False)
-                options = options.deduct(result.seconds)
+        try:
+            return self._decide(search, options)
+        except (SpecError, RecursionError, MemoryError) as problem:  # the full search may still succeed
+            is_of_machine = not isinstance(problem, SpecError) or problem.diagnostics[0].code == UNWRITTEN
+            if options.ranks is not None and is_of_machine:  # the other ranks would wait for this one
+                raise
+            return None
+
+    def _decide(self, search: InstanceSearch, options: SearchOptions) -> CheckResult | None:
+        if not self._has_guessed:
+            self._has_guessed = True
+            guesses = self._guess(min(MOST_GUESSING, (options.max_seconds or math.inf) / 2))
+            self._guesses = _keep_common(guesses, options.ranks) if options.ranks else guesses
+        while result := self._search_once(search, options):
+            if result.stopped_by == "interrupt":
+                raise KeyboardInterrupt
+            # The fullest states are the first to exceed a capacity. That is no reason to end the full search.
+            if result.stopped_by or (result.error and is_out_of_room(result.error)):
+                return None
+            if confirmed := self._confirm(result):
+                return confirmed
+            if not self._covering.allows_strict:
+                return None
+            self._covering = replace(self._covering, allows_strict=False)
+            options = options.deduct(result.seconds)
         return None
 
     def explain_failure(self) -> tuple[str, ...]:
@@ -168,7 +179,7 @@ class CoveringAttempts:
             result,
             properties=tuple(properties),
             warnings=tuple(one for one in result.warnings if one.code != DROPPED_RULE or one.span in written),
-            notes=(f"the search {_describe(self._reduction)}", *self._reduction.obstacles),
+            notes=(f"the search {_describe(self._reduction)}", *self._reduction.obstacles, *result.notes),
             widened=(),
             reduction=self._reduction,
             hunted=bool(result.error)
@@ -184,6 +195,13 @@ def _make_room(full: Instance) -> Instance:
     return widening.widen(widening.keep_harmless({"set": max(SPACIOUS["set"], full.widened.get("set", 0))}))
 
 
+def _keep_common(guesses: dict[str, list[GuessedRule]], ranks: Ranks) -> dict[str, list[GuessedRule]]:
+    """Guessing has a time limit, so a slower rank may have other guesses."""
+    own = {pool: [rule.line for rule in rules] for pool, rules in guesses.items()}
+    every = ranks.allgather(own)
+    return {pool: rules for pool, rules in guesses.items() if all(lines.get(pool) == own[pool] for lines in every)}
+
+
 def _describe(reduction: StateReduction) -> str:
     covers = f"skipped the states with less in {', '.join(reduction.covered)}"
     forgets = f"forgot old messages by {plural(len(reduction.guessed), 'guessed rule')}"
@@ -194,13 +212,12 @@ def _confirm_error(result: CheckResult, runs: FullRuns, names: Collection[str]) 
     confirmed = result.error_trace and runs.confirm_error(result.error_trace, tuple(names))
     if not confirmed:
         return None
-    error, trace = confirmed
+    trace = confirmed[1]
     machine, last = runs.machine, trace.steps[-1]
-    if last.state is None:
-        failure = next(try_action(machine, machine.runners_by_name[str(last.action)], trace.states()[-1]))
-        problem, trace = shorten_to_error(machine, failure.error, trace)
-        error = diagnostic_of(problem)
-    return replace(result, error=error, error_trace=trace)
+    properties = evaluated_properties(machine.instance.spec, tuple(names))
+    failure = next(find_failures(machine, trace.states(), last.action if last.state is None else None, properties))
+    problem, trace = shorten_to_error(machine, failure.error, trace, properties)
+    return replace(result, error=diagnostic_of(problem), error_trace=trace)
 
 
 def _shorten(found: PropertyResult, runs: FullRuns) -> PropertyResult:

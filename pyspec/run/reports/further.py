@@ -61,6 +61,7 @@ def _make_row(model: FurtherModelReport, report: Report | None) -> ModelRow:
         "verdict": verdict,
         "evidence": model["evidence"],
         "distinct": model["distinct"],
+        "is_reduced": model["is_reduced"],
     }
 
 
@@ -75,6 +76,7 @@ def list_rows(report: Report) -> Iterator[Line]:
         if row["name"] != report["model"]:
             title = f"with {row['name']}" if "<=" in row["name"] else f"model {row['name']}"
             extent = _EXTENTS[row["evidence"]].format(plural(row["distinct"], "state"))
+            extent += " after its reduction" if row["is_reduced"] else ""
             style = _STYLES.get(row["verdict"], "yellow")
             line = Line.assemble(f"  {plain(title):<{NAME_COLUMNS}}  ", (row["verdict"], style), f" {extent}")
             yield abridge(line) if row["verdict"] in ("holds", "no violation") else line

@@ -241,6 +241,7 @@ class ModelRow(TypedDict):
     verdict: str  # a word of the text, such as "holds" or, for a part of the states, "no violation"
     evidence: Evidence
     distinct: int
+    is_reduced: bool  # the count is that of a search that skipped covered states
 
 
 class LargerModelReport(TypedDict):
@@ -336,6 +337,7 @@ class FurtherModelReport(TypedDict):
     name: str
     evidence: Evidence
     distinct: int
+    is_reduced: bool
     report: Report | None  # if it is a model of the file, and was decided or has failed
     doubts: list[DiagnosticReport]  # otherwise
 
