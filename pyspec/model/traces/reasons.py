@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Callable
 
 from pyspec.lang import core, syntax
 from pyspec.lang.core import types as ty
@@ -15,7 +14,6 @@ from pyspec.model.traces.printing import binds, original, with_values
 
 Lines = list[str]
 MOST_DEPTH = 4  # how many nested calls of a recursive function are explained
-MOST_SHOWN = 12  # elements of a set that is shown only as a help
 
 
 def because(expr: core.Expr, scope: Scope) -> Lines:
@@ -119,7 +117,7 @@ def _with(binding: str, lines: Lines) -> Lines:
 
 
 def _set(domain: core.Expr, items: tuple[Value, ...], item_type: ty.Type | None) -> str:
-    if isinstance(domain, core.Domain) or len(items) > MOST_SHOWN:
+    if isinstance(domain, core.Domain) or len(items) > 12:
         return ""
     return f" = {{{', '.join(show(item, item_type) for item in items)}}}"
 
@@ -178,7 +176,7 @@ _SUMMARIES = frozenset({"set.size", "bag.size", "seq.len", "add", "sub", "mul"})
 def _values(expr: core.Expr, scope: Scope) -> Lines:
     """The values of what an expression reads: its largest parts that are neither boolean nor plain names."""
     lines: Lines = []
-    for part in _add_counted(_reads(expr, frozenset(), expr.written is not None), scope):
+    for part in _reads(expr, frozenset(), expr.written is not None):
         try:
             line = f"    {with_values(part, scope.locals)} = {show(evaluate(part, scope), part.type)}"
         except EvaluationError:
@@ -186,16 +184,6 @@ def _values(expr: core.Expr, scope: Scope) -> Lines:
         if line not in lines and part is not expr:  # the line above has the value of the whole
             lines.append(line)
     return lines
-
-
-def _add_counted(parts: list[core.Expr], scope: Scope) -> Iterator[core.Expr]:
-    """After `len(winners())` comes `winners()`, since the size does not say which elements are to blame."""
-    for part in parts:
-        yield part
-        if isinstance(part, core.Op) and part.op == "set.size" and isinstance(part.args[0], core.Call):
-            with suppress(EvaluationError):
-                if evaluate(part, scope) in range(1, MOST_SHOWN + 1):
-                    yield part.args[0]
 
 
 def _reads(expr: core.Expr, bound: frozenset[str], only_written: bool) -> list[core.Expr]:
