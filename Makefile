@@ -82,7 +82,7 @@ fmt: setup       ## format Python and specifications
 	@$(PYTHON_BIN) -m ruff check -q --fix . ; $(PYTHON_BIN) -m ruff format -q .
 	@$(PYTHON_BIN) -m pyspec fmt $(SPECS)
 
-bench: setup     ## measure the engines against baselines; writes docs/performance.md
+bench: setup     ## measure the engines against baselines; writes docs/measurements.md
 	@$(PYTEST) -m bench tests/bench
 
 nightly: setup   ## tonight's tenth of all flaws, proofs and tests, with the slow ones and new seeds; SHARD=1/1 runs them all
@@ -143,7 +143,7 @@ release-proofs: setup-commands
 release-stored: setup
 	@$(PYTEST) -n 2 --dist worksteal --no-skips -m "slow and not bench" tests/stored
 
-prove: setup-commands ## prove what is claimed for any number of nodes (docs/decisions/proofs.md)
+prove: setup-commands ## prove what is claimed for any number of nodes (docs/dev/proofs.md)
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) $(SHARDED) $(filter-out $(WITHOUT),$(call proofs,$$2 == "prove" && $$3 != "searched"))
 	@$(PYTHON_BIN) -m pyspec prove --no-search $(PROVE_FLAGS) --no-refinement $(SHARDED) $(call proofs,$$2 == "prove" && $$3 == "searched")
 # Few specifications state laws, and a shard without one would be an error, so one shard proves them all.

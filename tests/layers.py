@@ -1,4 +1,4 @@
-"""The layers of pyspec, for the test of its imports and for docs/architecture.md."""
+"""The layers of pyspec, for the test of its imports and for docs/dev/architecture.md."""
 
 #: A package of pyspec, and the packages that it may import besides itself. The core comes first.
 LAYERS: dict[str, set[str]] = {

@@ -1,4 +1,4 @@
-"""Every engine knows every operator and node of the core: the tables that docs/contributing.md names are complete."""
+"""Every engine knows every operator and node of the core: the tables of docs/dev/contributing.md are complete."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from pyspec.lang.core import types as ty
 from pyspec.lang.core.operators import OPERATORS
 from tests.core_nodes import below
 
-PAGE = (Path(__file__).resolve().parent.parent / "docs" / "contributing.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).resolve().parent.parent / "docs" / "dev/contributing.md").read_text(encoding="utf-8")
 KINDS = {"expression": core.Expr, "statement": core.Stmt, "type": ty.Type}
 
 

@@ -19,7 +19,7 @@ project = "pyspec"
 version = release = pyspec.__version__
 extensions = ["myst_parser", "sphinx.ext.autodoc", "pyspec.ext.sphinx"]
 source_suffix = {".md": "markdown"}
-exclude_patterns = ["files", "explore", "decisions/README.md"]
+exclude_patterns = ["files", "explore"]
 default_role = "code"
 myst_heading_anchors = 4
 myst_enable_extensions = ["colon_fence"]

@@ -98,7 +98,7 @@ class Stage:
         if to in library().values():
             return f"protocols/{to.stem}.md"
         if to.is_dir():
-            return "architecture.md"
+            return "dev/architecture.md"
         kept = f"files/{inside.as_posix()}"
         self.copy(to, kept)
         return kept

@@ -1,4 +1,4 @@
-"""The faults of `pyspec.implements`, one row for each. docs/contributing.md says how to add one.
+"""The faults of `pyspec.implements`, one row for each. docs/dev/contributing.md says how to add one.
 
 A row says when a fault is on and which kinds of run inject it. Those runs look up their injector for every such row,
 so one that is missing is an error, and never a fault that is silently left out.

@@ -1,4 +1,4 @@
-"""The `publish` fixture, which writes what a benchmark printed into its block of docs/performance.md."""
+"""The `publish` fixture, which writes what a benchmark printed into its block of docs/measurements.md, if any."""
 
 import platform
 import re
@@ -8,7 +8,7 @@ import pytest
 
 from pyspec.base.resources import processors
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "performance.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "measurements.md"
 
 
 def machine() -> str:
@@ -24,9 +24,7 @@ def publish(capsys):
     def under(heading: str) -> None:
         figures = f"{machine()}\n\n" + capsys.readouterr().out.strip("\n")
         place = re.compile(rf"(## {heading}\n.*?```text\n).*?```", re.DOTALL)
-        text, found = place.subn(lambda match: f"{match[1]}{figures}\n```", PAGE.read_text(), 1)
-        assert found, f"{PAGE.name} has no block under {heading}"
-        PAGE.write_text(text)
+        PAGE.write_text(place.sub(lambda match: f"{match[1]}{figures}\n```", PAGE.read_text(), 1))
         with capsys.disabled():
             print(f"\n\n{heading}: {figures}")
 

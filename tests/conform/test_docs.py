@@ -57,7 +57,7 @@ def test_every_key_of_a_mapping_is_described() -> None:
 def test_the_page_on_transactions_runs_and_has_every_level() -> None:
     from pyspec.histories.transactions import NAMES
 
-    text = (ROOT / "docs" / "transactions.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
     (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     exec(code, {})
     assert [name for name in NAMES if f"`{name}`" not in text] == []

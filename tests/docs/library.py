@@ -27,7 +27,7 @@ The lines under a system's files mean this:
 - **Liveness:** these files have liveness properties, which those searches decide. Each property's description states
   what it assumes.
 - **Proved:** `make prove` proves a file's safety properties, and liveness with a rank, for any number of nodes.
-  The longest proofs are in `make nightly`. [Proofs of the library](decisions/proofs.md) says what they assume,
+  The longest proofs are in `make nightly`. [Proofs of the library](dev/proofs.md) says what they assume,
   and what is not proved."""
 INDUCTIVE = """## Induction at the sizes of a model
 

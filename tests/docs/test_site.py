@@ -100,20 +100,20 @@ def test_links_are_rewritten_for_the_site(tmp_path: Path) -> None:
         "language.md#types": "language.md#types",
         "../specs/raft/raft.pspec": "protocols/raft.md",
         "../README.md": "index.md",
-        "decisions/": "decisions/index.md",
+        "dev/": "dev/index.md",
         "https://example.org/x": "https://example.org/x",
         "../Makefile": "files/Makefile",
         "nowhere.md": "nowhere.md",
     }.items():
         assert stage._target(link, page, "tutorial.md") == place
     assert (tmp_path / "files" / "Makefile").exists()
-    assert stage._target("../cli.md", ROOT / "docs/decisions/native.md", "decisions/native.md") == "../cli.md"
+    assert stage._target("../cli.md", ROOT / "docs/dev/native.md", "dev/native.md") == "../cli.md"
 
 
 def test_a_link_that_shows_a_path_shows_the_title_of_the_page_in_the_site(tmp_path: Path) -> None:
     stage, page = Stage(tmp_path), ROOT / "README.md"
     assert stage._linked("see [docs/cli.md](docs/cli.md)", page, "index.md") == "see [](cli.md)"
-    assert stage._linked("[docs/decisions/](docs/decisions/)", page, "index.md") == "[](decisions/index.md)"
+    assert stage._linked("[docs/dev/](docs/dev/)", page, "index.md") == "[](dev/index.md)"
     assert stage._linked("[the commands](docs/cli.md)", page, "index.md") == "[the commands](cli.md)"
 
 

@@ -1,4 +1,4 @@
-"""A static site in a real browser, with local copies of Pyodide and Ace (docs/contributing.md)."""
+"""A static site in a real browser, with local copies of Pyodide and Ace (docs/dev/contributing.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Bounded symbolic search and exhaustive search agree: on random specifications, the same properties are violated or
 reached, and the same evaluation errors met, after each number of steps.
 
-Search is by far the faster way to find such a state (docs/decisions/prove.md), so this is no command: it holds the
+Search is by far the faster way to find such a state (docs/dev/prove.md), so this is no command: it holds the
 encoding of initial states and of several steps in a row against the interpreter.
 """
 

@@ -1,6 +1,6 @@
 """Every model in specs/ meets its expectations, or has no violation within a state budget and in random runs.
 
-docs/decisions/library.md states the budget. A `deep` model that is searched to its end must pin its count.
+docs/dev/library.md states the budget. A `deep` model that is searched to its end must pin its count.
 """
 
 import re

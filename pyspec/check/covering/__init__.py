@@ -1,4 +1,4 @@
-"""Skips the states that others cover. docs/decisions/covering.md shows why that cannot change a verdict.
+"""Skips the states that others cover. docs/dev/covering.md shows why that cannot change a verdict.
 
 A set *grows* if actions only add to it, and more elements take nothing away: no step, violation or error. A state then
 *covers* each one that has the same other variables, and fewer elements in such sets.

@@ -1,4 +1,4 @@
-"""Applies the `forget` rules of a model. docs/decisions/forgetting.md shows why they cannot change a verdict.
+"""Applies the `forget` rules of a model. docs/dev/forgetting.md shows why they cannot change a verdict.
 
 A message is *obsolete* in a state if a rule is true of it there. The *reduced* instance (`reduction.py`) deletes such
 messages after each step. It does not know which ones it has deleted, so it asserts of every obsolete value of a

@@ -40,6 +40,6 @@ def transactions(histories: tuple[str, ...], **given: Any) -> int:
     """Check each HISTORY of transactions against an isolation level, and name the anomalies.
 
     A transaction is a list of steps: on lists ["append", KEY, VALUE] and ["r", KEY, LIST], on registers
-    ["w", KEY, VALUE] and ["r", KEY, VALUE], as Jepsen's tests record them. See docs/transactions.md.
+    ["w", KEY, VALUE] and ["r", KEY, VALUE], as Jepsen's tests record them. See docs/histories.md.
     """
     return call(run.transactions, histories, **given).exit_code

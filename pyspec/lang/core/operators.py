@@ -1,6 +1,6 @@
 """The table of built-in operators: for each, the types, notation and meaning that engines and printers need.
 
-docs/contributing.md explains how to add one.
+docs/dev/contributing.md explains how to add one.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 // Package pyspec runs a Go program as a node of pyspec's deterministic simulator.
 //
 // Implement [Node] and call [Serve] from main. Take messages, time, random numbers and storage from the [Env].
-// Package replay runs the tests that pyspec generates. The manual is docs/go.md in pyspec's repository.
+// Package replay runs the tests that pyspec generates. The manual is docs/other-languages.md in pyspec's repository.
 package pyspec
 
 import (

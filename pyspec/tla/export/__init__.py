@@ -1,4 +1,4 @@
-"""Exports a specification as a TLA+ module, with a configuration for TLC. docs/tla-export.md describes the result."""
+"""Exports a specification as a TLA+ module, with a configuration for TLC. docs/tla.md describes the result."""
 
 from __future__ import annotations
 

@@ -66,7 +66,7 @@ def test_go_vet_and_go_test(folder: Path) -> None:
 
 
 def test_the_manual_shows_the_example_as_it_is() -> None:
-    page = (ROOT / "docs/go.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/other-languages.md").read_text(encoding="utf-8")
     for name in ("node/main.go", "test_election.py"):
         assert (EXAMPLES / "election" / name).read_text(encoding="utf-8") in page, name
     outline = page[page.index("func TestRuns") :].partition("```")[0].splitlines()

@@ -4,7 +4,7 @@
 //!   simulator. Take messages, time, random numbers and storage from the [`Env`].
 //! - The specification leads: implement [`Driver`] and call [`replay()`] from a test. It needs no Python.
 //!
-//! The manual is `docs/rust.md` in pyspec's repository.
+//! The manual is `docs/other-languages.md` in pyspec's repository.
 
 #![warn(missing_docs)]
 
