@@ -10,7 +10,7 @@ from pyspec.lang import load_text
 from pyspec.prove import engine
 from pyspec.prove.conditions.hypotheses import Hypotheses
 from pyspec.prove.conditions.instances import count_instances
-from pyspec.prove.conditions.solve import GUIDED, Outcome
+from pyspec.prove.conditions.solve import GUIDED, QUICK, UNFOLDED, Outcome
 from pyspec.prove.stages import agenda as agenda_module
 from pyspec.prove.stages.agenda import Agenda
 
@@ -187,6 +187,67 @@ def test_a_maximum_in_a_function_follows_the_state(guard, verdict):
     text += "lemma some: all n in Node: 0 in n.seen\n"
     text += "invariant on_top: all n in Node: n.last == n.top()\nmodel ci: Node = 1\n"
     assert engine.prove(load_text(text), (), engine.Options(threads=1, use_cache=False)).verdict == verdict
+
+
+BALLOTS = """protocol ballots
+sort Node
+ordered sort Ballot
+record Vote(ballot: Ballot, yes: bool)
+var cast: set[(Node, Vote)] = {}
+action vote(n: Node, t: Vote): cast += {(n, t)}
+def reported(q: set[Node], t: Vote) -> bool: exists n in q: (n, t) in cast
+def highest(q: set[Node], t: Vote) -> bool:
+    reported(q, t) and all u in Vote: reported(q, u) implies u.ballot <= t.ballot
+def is_large(q: set[Node]) -> bool: 3 * len(q) > len(Node)
+def is_backed(t: Vote) -> bool: is_large({n in Node where (n, t) in cast})
+lemma other: all t in Vote: is_backed(t) or not is_backed(t)
+invariant claim from other: all q in set[Node], t in Vote: CLAIM
+model ci: Node = 2, Ballot = 2
+"""
+
+
+def test_predicates_that_count_or_take_a_set_are_one_term_for_the_solver():
+    agenda = Agenda(load_text(BALLOTS.replace("CLAIM", "highest(q, t) implies reported(q, t)")), (), engine.Options())
+    labels = {label for _, task in agenda.build_tasks()[0] for label in task.labels}
+    assert {"definition highest()", "definition is_backed()"} <= labels
+
+
+@pytest.mark.parametrize(
+    ("claim", "holds"),
+    [
+        ("reported(q, t) implies exists u in Vote: highest(q, u)", True),
+        ("reported(q, t) implies highest(q, t)", False),
+        ("exists u in Vote: highest(q, u)", False),
+        ("(exists n in q: (n, t) in cast) implies exists u in Vote: reported(q, u)", True),
+        ("reported(Node, t) implies reported(q, t)", False),
+    ],
+)
+def test_a_derivation_may_need_the_body_of_a_function(claim, holds):
+    agenda = Agenda(load_text(BALLOTS.replace("CLAIM", claim)), (), engine.Options(threads=1, use_cache=False))
+    part = next(part for part in agenda.problem.parts if part.label == "claim")
+    (item,) = agenda.solve(agenda.problem.from_premises(part), GUIDED)
+    assert item.open != holds
+
+
+def test_a_proof_by_unfolding_is_not_kept_after_the_function_changes():
+    def derive(text):
+        agenda = Agenda(load_text(text), (), engine.Options(threads=1))
+        part = next(part for part in agenda.problem.parts if part.label == "claim")
+        return agenda.solve(agenda.problem.from_premises(part), (UNFOLDED,))[0]
+
+    text = BALLOTS.replace("CLAIM", "reported(q, t) implies exists n in Node: (n, t) in cast")
+    assert "definition reported()" in derive(text).result.core
+    assert derive(text.replace("exists n in q: (n", "all n in q: (n")).open
+
+
+@pytest.mark.parametrize(("assumed", "verdict"), [("{} not in QUORUMS", "proved"), ("QUORUMS != {}", "refuted")])
+def test_an_assumption_that_no_quorum_is_empty(assumed, verdict):
+    text = "protocol p\nsort Node\nconst QUORUMS: set[set[Node]] = {{}, Node}\nvar voted: set[Node] = {}\n"
+    text += f"assume some: {assumed}\naction vote(n: Node): voted += {{n}}\n"
+    text += "invariant heard: all q in QUORUMS: q <= voted implies voted != {}\n"
+    agenda = Agenda(load_text(text), (), engine.Options(threads=1, use_cache=False))
+    (item,) = agenda.solve(agenda.problem.initial(), QUICK)
+    assert item.result.status == verdict
 
 
 @pytest.mark.slow

@@ -9,28 +9,54 @@ is worth adding. What soundness needs is that the set is finite: see `_is_finite
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import cast
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
 from pyspec.lang.core.formulas import op
+from pyspec.lang.core.substitute import Unfolder
 from pyspec.lang.core.type_walk import is_unbounded
 from pyspec.lang.core.typeops import BOOL
 from pyspec.lang.core.walk import bodies, descendants, expressions, locals_in
 from pyspec.prove.encoding.infinite_demands import may_demand_infinite_sets
 
 
-def with_greatest(goal: core.Expr) -> core.Expr:
-    """An equivalent goal that assumes the greatest-element facts that apply to it."""
+def with_greatest(goal: core.Expr, functions: Sequence[core.Function] = ()) -> core.Expr:
+    """An equivalent goal that assumes the greatest-element facts that apply to it.
+
+    In `exists t in Vote: highest(t)`, it looks into the body of `highest`, if that is among the `functions`.
+    """
+    extend = partial(with_greatest, functions=functions)
     if isinstance(goal, core.Op) and goal.op in ("and", "or"):
-        return replace(goal, args=tuple(map(with_greatest, goal.args)))
+        return replace(goal, args=tuple(map(extend, goal.args)))
     if isinstance(goal, core.Op) and goal.op == "implies":
         # A premise is assumed and not proved, so no witness is needed for it.
-        return replace(goal, args=(goal.args[0], with_greatest(goal.args[1])))
-    if isinstance(goal, core.Quant) and goal.kind == "exists" and (known := _principle(goal)):
+        return replace(goal, args=(goal.args[0], extend(goal.args[1])))
+    if isinstance(goal, core.Quant) and goal.kind == "exists" and (known := _principle(_unfold(goal, functions))):
         return op("implies", known, goal)
-    return replace(goal, body=with_greatest(goal.body)) if isinstance(goal, core.Quant | core.LetExpr) else goal
+    return replace(goal, body=extend(goal.body)) if isinstance(goal, core.Quant | core.LetExpr) else goal
+
+
+def _unfold(goal: core.Quant, functions: Sequence[core.Function]) -> core.Quant:
+    if not isinstance(goal.body, core.Call) or not functions:
+        return goal
+    unfolder = Unfolder(list(functions))
+    return goal if goal.body.name in unfolder.recursive else replace(goal, body=_sink(unfolder.inline(goal.body)))
+
+
+def _sink(body: core.Expr) -> core.Expr:
+    """Moves the leading lets of an inlined function below `and` and `all`. Its binders are new, so none captures."""
+    if not isinstance(body, core.LetExpr):
+        return body
+    inner = _sink(body.body)
+    if isinstance(inner, core.Op) and inner.op == "and":
+        return replace(inner, args=tuple(_sink(replace(body, body=part)) for part in inner.args))
+    if isinstance(inner, core.Quant) and body.name not in locals_in(inner.domain):
+        return replace(inner, body=replace(body, body=inner.body))
+    return replace(body, body=inner)
 
 
 def _principle(goal: core.Quant) -> core.Expr | None:
@@ -138,7 +164,7 @@ def _is_finite(domain: core.Expr) -> bool:
     if isinstance(domain.type, ty.Set) and isinstance(domain.type.item, bounded):
         return True
     return not any(
-        (isinstance(node, core.Domain) and not isinstance(node.of, bounded))
+        (isinstance(node, core.Domain) and is_unbounded(node.of))
         or (isinstance(node, core.Call | core.Local) and not isinstance(node.type, bounded))
         for node in expressions(domain)
     )

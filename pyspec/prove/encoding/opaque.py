@@ -1,4 +1,4 @@
-"""Encodes a `def` that contains a quantifier or a maximum as a symbol, with its body as an axiom.
+"""Encodes a `def` that contains a quantifier, a count or a maximum as a symbol, with its body as an axiom.
 
 A lemma such as "stored or dead" is then a simple clause, and the solver unfolds `dead` only where needed. A symbol
 stands for the function in one state, identified by the values that it reads, so an action that changes none of them
@@ -10,6 +10,7 @@ the definition out, which only forgets a fact.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -18,7 +19,7 @@ import z3
 
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
-from pyspec.lang.core.walk import descendants, functions_called, variables_read
+from pyspec.lang.core.walk import descendants, descendants_through_calls, functions_called, variables_read
 from pyspec.prove.encoding.logic import Term, Truth, conj
 from pyspec.prove.encoding.values import Row, Shape, Val, is_flat
 
@@ -29,16 +30,22 @@ if TYPE_CHECKING:
 MOST_SHAPES = 4
 
 
-def _is_worth_a_symbol(function: core.Function) -> bool:
-    """A quantified predicate is, and so is the greatest or least number of a set, such as the highest reported round.
+def _is_worth_a_symbol(function: core.Function, inlined: Mapping[str, core.Function]) -> bool:
+    """A predicate that quantifies or counts is, also through the `inlined` functions that it calls.
 
-    Inlined, each mention of that number would be a new choice, which the solver had to prove equal to the others.
+    So is the greatest or least number of a set, such as the highest reported round. Inlined, each mention of that
+    number would be a new choice, which the solver had to prove equal to the others.
     """
-    nodes = list(descendants(function.body))
-    operators = {node.op for node in nodes if isinstance(node, core.Op)}
     if isinstance(function.result, ty.Bool):
-        return "set.majority" in operators or any(isinstance(node, core.Quant) for node in nodes)
+        return any(map(_ranges_over_a_set, descendants_through_calls(function.body, inlined)))
+    operators = {node.op for node in descendants(function.body) if isinstance(node, core.Op)}
     return isinstance(function.result, ty.Int | ty.Range) and not operators.isdisjoint(("set.max", "set.min"))
+
+
+def _ranges_over_a_set(node: object) -> bool:
+    if isinstance(node, core.Op):
+        return node.op in ("set.majority", "set.size") and not isinstance(node.args[0], core.Domain)
+    return isinstance(node, core.Quant)
 
 
 @dataclass(frozen=True)
@@ -62,7 +69,7 @@ class Opaque:
     _reads: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     def hides(self, function: core.Function) -> bool:
-        """Whether a function is encoded as a symbol: only for any size, and with scalar parameters."""
+        """Whether a function is encoded as a symbol: only for any size, and if its parameters are scalars or sets."""
         if function.name not in self._hidden:
             self._hidden[function.name] = self._hides(function)
         return self._hidden[function.name]
@@ -73,11 +80,16 @@ class Opaque:
             not self.encoder.finite
             and function.name in self._claimed
             and bool(kinds)
-            and all(map(is_flat, kinds))
+            and all(is_flat(of) or isinstance(of, ty.Set) for of in kinds)
             and len(self.encoder.u.shapes(ty.Tuple(tuple(kinds)))) <= MOST_SHAPES
-            and _is_worth_a_symbol(function)
+            and _is_worth_a_symbol(function, self._find_inlined(function))
             and bool(self._read_by(function))
         )
+
+    def _find_inlined(self, caller: core.Function) -> dict[str, core.Function]:
+        functions = self.encoder.functions
+        names = functions_called(caller.body, functions) - self.encoder.recursive
+        return {name: functions[name] for name in names if not self.hides(functions[name])}
 
     @cached_property
     def _claimed(self) -> set[str]:

@@ -14,6 +14,7 @@ from pyspec.prove.conditions.solve import (
     PATIENT,
     QUICK,
     SELECTIVE,
+    UNFOLDED,
     WRITTEN_OUT,
     WRITTEN_OUT_LONG,
     Attempt,
@@ -83,7 +84,7 @@ def plan_attempts(problem: Obligations) -> Schedule:
     shorter, longer = LIKELY[:5], LIKELY[5:]
     return Schedule(
         witnesses_first=QUICK[:1],
-        witnesses_later=(*QUICK[1:], *LIKELY, *SELECTIVE),
+        witnesses_later=(UNFOLDED, *QUICK[1:], *LIKELY, *SELECTIVE),
         from_premises=guided,
         from_premises_longer=guided_longer,
         for_ranks=quick[: len(GUIDED) + len(GUIDED_LONGER)],
