@@ -152,6 +152,13 @@ def test_a_bound_may_restate_a_type(tmp_path):
     assert codes(check(tmp_path, LOCK + EACH + "0 <= n.ticket < 3 and len(log) <= 2 and entries in 0..2")) == []
 
 
+def test_a_key_may_be_an_integer(tmp_path):
+    text = "protocol p\nvar asked: set[1..2] = {}\nvar told: map[1..2, bool?] = {}\n"
+    text += "action ask(k: 1..2):\n    asked += {k}\n    told[k] = true\n"
+    text += "invariant answered: all j, k in asked where j <= k: j in told and k in told\nmodel ci\n"
+    assert codes(check(tmp_path, text)) == []
+
+
 def test_a_line_below_the_name_of_a_claim_may_be_swallowed(tmp_path):
     claim = "invariant it: entries == 2 implies served != {}\n    and len(log) == 2"
     with pytest.raises(SpecError, match="E0118"):

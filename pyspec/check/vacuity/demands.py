@@ -215,6 +215,8 @@ def _below_exists(e: core.Expr) -> core.Expr:
 def _restates_type(demand: Demand) -> bool:
     """Whether it repeats a variable's range, under no condition. A search does test that, at each assignment."""
     e = demand.predicate
+    if isinstance(e, core.Op) and e.op == "set.in" and e.args[1].span == e.span:
+        return True  # nobody wrote it: `k in m` first tests that k has the type of the keys
     if not isinstance(e, core.Op) or demand.context.is_conditional:
         return False
     if e.op == "set.in":
