@@ -101,3 +101,32 @@ def test_a_vacuous_claim_needs_a_model_that_tests_it(tmp_path: Path, other: str,
 def test_a_doubt_in_the_model_for_liveness_is_no_pass(tmp_path: Path, claim: str, settings: str) -> None:
     models = f"model ci: Client = 2, skip goal\nmodel live: {settings}\n"
     assert run.prove(write(tmp_path, f"liveness goal: {claim}\n{models}"), threads=1).exit_code == 3
+
+
+ARGUED = """protocol argued
+var x: 0..9 = 0
+action grow: x = min(x + 1, 2)
+lemma low: x <= 2
+model ci
+"""
+NEVER_FAR = "invariant never_far from low: x > 5 implies x == 0\n"
+
+
+@pytest.mark.parametrize(
+    ("claims", "code"),
+    [
+        (NEVER_FAR + "guarantee invariant small from low, never_far: x < 5\n", 0),
+        (NEVER_FAR + "guarantee invariant small from low: x < 5\n", 3),
+        ("guarantee " + NEVER_FAR + "invariant small from low, never_far: x < 5\n", 3),
+    ],
+)
+def test_a_step_of_an_argument_may_be_vacuous_as_a_lemma_may(tmp_path: Path, claims: str, code: int) -> None:
+    (tmp_path / "argued.pspec").write_text(ARGUED + claims)
+    assert run.prove(tmp_path / "argued.pspec", threads=1).exit_code == code
+
+
+def test_so_may_a_step_in_a_proof_file(tmp_path: Path) -> None:
+    (tmp_path / "argued.pspec").write_text(ARGUED + "invariant small: x < 5\n")
+    text = "protocol proof\nimport argued\nlemma argued.low\n" + NEVER_FAR + "invariant argued.small from never_far\n"
+    (tmp_path / "proof.pspec").write_text(text)
+    assert run.prove(tmp_path / "proof.pspec", threads=1).ok

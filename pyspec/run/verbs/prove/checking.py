@@ -72,7 +72,9 @@ class SmallCheck:
     def list_doubts(self) -> list[DiagnosticReport]:
         """What the check cannot tell."""
         reports = admit_doubts([self.report, *self.others]) if self.report else ()
-        return list({(one["code"], one["line"], one["column"]): one for r in reports for one in r["doubts"]}.values())
+        doubts = {(one["code"], one["line"], one["column"]): one for r in reports for one in r["doubts"]}
+        steps = _name_steps_of_arguments(self.spec) if self.spec and doubts else ()
+        return [doubt for doubt in doubts.values() if doubt["code"] != VACUOUS or doubt.get("claim") not in steps]
 
     def list_false(self, asked: Asked) -> list[ClaimProofReport]:
         """All that fails the check, and the claims of the proof whose violation the model expects."""
@@ -163,6 +165,18 @@ class SmallCheck:
         return (
             prop["name"] for prop in (self.report["properties"] if self.report else ()) if prop["name"] not in covered
         )
+
+
+def _name_steps_of_arguments(spec: core.Spec) -> set[str]:
+    """The invariants that only lead from some claims to others. Like a lemma, such a step may be vacuous in a model.
+
+    It often says that a case never arises. Neither a guarantee nor a claim of an imported protocol is one.
+    """
+    used = {name for prop in spec.properties for name in prop.premises}
+    argued = [prop for prop in spec.properties if prop.kind == "invariant" and prop.premises]
+    own = [prop for prop in argued if prop.span.file in spec.files[:1]]
+    is_proof_file = len(own) < len(argued)
+    return {prop.name for prop in own if prop.name in used and (is_proof_file or prop.is_helper)}
 
 
 def check_small_model(path: str, spec: core.Spec, asked: Asked, seconds: float) -> SmallCheck:
