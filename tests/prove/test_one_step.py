@@ -81,7 +81,7 @@ def test_a_claim_is_derived_from_its_premises(prove, without_induction, kind):
 def test_a_wrong_list_of_premises_is_named_although_the_claim_is_proved(prove, without_induction):
     result = prove(RELAY.format(claim=DERIVED.replace("low_y, low_z", "low_y")))
     assert result.ok
-    assert "proved, but not by a derivation from their premises: small\n" in result.text
+    assert "proved by induction or from other claims: small\n" in result.text
 
 
 def test_a_state_shows_that_a_premise_is_missing(prove, without_induction):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from textwrap import shorten
 
@@ -22,19 +22,28 @@ AUXILIARY = {"lemma": "lemma", "reachable": "goal"}
 
 
 def write_scope(
-    out: Printer, scope: VerdictScope, constants: str = "", *, kinds: Mapping[str, str] | None = None
+    out: Printer,
+    scope: VerdictScope,
+    constants: str = "",
+    *,
+    kinds: Mapping[str, str] | None = None,
+    routine: Container[str] = (),
 ) -> None:
     """Writes a line for each group of checked claims, each assumption, and each reason for which claims were skipped.
 
     `constants` are the settings and the count of states that a heading has named. An extent shows only what differs.
     `kinds` has the kind of each property, for a result without a table of them. Its guarantees are then all named.
+    A short report leaves out the `routine` assumptions.
     """
     lines = [wrap(plain(line)) for line in _describe_checked(scope.checked, constants, kinds)]
-    lines += [wrap(plain(f"  assumed: {assumption}")) for assumption in scope.assumed]
+    for assumption in scope.assumed:
+        line = wrap(plain(f"  assumed: {assumption}"))
+        lines.append(abridge(line) if assumption in routine else line)
     for reason, claims in _group_by_reason(one for one in scope.skipped if one.excused).items():
         lines.append(wrap(Line(plain(f"  skipped: {_name_some(claims, reason)} ({reason})"), "yellow")))
-    if sum(line.count("\n") + 1 for line in lines) > MOST_WHOLE:
-        lines = [abridge(lines[0], *_sum_up(scope, kinds or {})), *map(abridge, lines[1:])]
+    if sum(line.count("\n") + 1 for line in lines if line.brief is None) > MOST_WHOLE:
+        notable = replace(scope, assumed=tuple(one for one in scope.assumed if one not in routine))
+        lines = [abridge(lines[0], *_sum_up(notable, kinds or {})), *map(abridge, lines[1:])]
     for reason, claims in _group_by_reason(scope.unexcused).items():
         lines.append(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
     for line in lines:

@@ -59,7 +59,8 @@ def write_open(out: Printer, claim: ClaimProofReport) -> None:
         _write_undecided(out, claim)
     # A lemma's premises mostly serve its induction, which the step above has explained better.
     has_step = claim["trace"] or claim.get("premise_gap")
-    if (state := claim.get("not_derived")) and (claim["kind"] == "invariant" or not has_step):
+    is_bug = claim["reachable"] == "yes"  # then no list of premises would do
+    if (state := claim.get("not_derived")) and (claim["kind"] == "invariant" or not has_step) and not is_bug:
         _write_state(out, state)
 
 

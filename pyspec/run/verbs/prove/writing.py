@@ -11,7 +11,7 @@ from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.scope import omit_off
-from pyspec.run.reports.text import Line, Printer, plain
+from pyspec.run.reports.text import Line, Printer, abridge, plain, wrap
 from pyspec.run.reports.untried import write_check_command, write_command
 from pyspec.run.search.source import source_of
 from pyspec.run.verbs.prove import explaining, exporting, needed
@@ -65,7 +65,7 @@ def write(out: Printer, report: ProofReport | InvalidFileReport, early: Sequence
     if report["flaws"]:
         head = Line.assemble(head, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
     out.print(head)
-    out.print(_numbers(report))
+    out.print(abridge(_numbers(report)) if _is_clean_pass(report) else _numbers(report))
     if "step" in report:
         _write_step(out, report)
         return
@@ -218,8 +218,7 @@ def _numbers(report: ProofReport) -> str:
     total = plural(len(report["obligations"]), "obligation")
     kept = sum(one["cached"] for one in report["obligations"])
     known = f", {kept} of them cached," if kept else ""
-    building = f"{duration(report['build_seconds'])} of it building terms"
-    return f"{total}{known} in {duration(report['seconds'])} ({building}); {report['solver']}"
+    return f"{total}{known} in {duration(report['seconds'])}; {report['solver']}"
 
 
 def _why_untried(report: ProofReport) -> str:
@@ -270,10 +269,11 @@ def _lacks_only_refinement(report: ProofReport) -> bool:
 
 def _write_derivations(out: Printer, claims: Sequence[ClaimProofReport]) -> None:
     if derived := [claim["name"] for claim in claims if claim.get("derived")]:
-        out.print(plain(f"  derived from their premises: {name_first(derived, 85)}"))
+        out.print(plain(f"  derived from their premises: {name_first(derived, 75)}"))
     invariants = (claim for claim in claims if claim["kind"] == "invariant" and claim.get("premises"))
     if others := [claim["name"] for claim in invariants if claim["verdict"] == "proved" and not claim.get("derived")]:
-        out.print(plain(f"  proved, but not by a derivation from their premises: {name_first(others, 60)}"))
+        # Induction has the first turn, so their premises may well suffice.
+        out.print(abridge(plain(f"  proved by induction or from other claims: {name_first(others, 60)}")))
 
 
 def _write_rest(out: Printer, report: ProofReport) -> None:
@@ -282,22 +282,25 @@ def _write_rest(out: Printer, report: ProofReport) -> None:
     _write_next_steps(out, report)
     _write_derivations(out, report["properties"])
     needed.write(out, report)
-    scope = VerdictScope.from_json({"assumed": report["axioms"], **report})
-    kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if _is_clean_pass(report) else None
-    write_lists(
-        out,
-        _shorten_skipped(scope, report["properties"]),
-        report["setting"],
-        kinds=kinds,
-        searched=report.get("only_searched", ()),
-    )
+    _write_scope(out, report)
     if report["exit_code"] == exits.OK and (satisfiable := report.get("satisfiable")):
-        write_wrapped(out, f"assumptions and initial state are satisfiable: {satisfiable}")
+        out.print(abridge(wrap(plain(f"  assumptions and initial state are satisfiable: {satisfiable}"))))
     exporting.write(out, report)
     if report["out_of_time"]:
         out.print(Line("  the time limit (--max-seconds) was reached", "yellow"))
     if report.get("interrupted"):
         out.print(Line("  interrupted; the proved obligations are cached for the next run", "yellow"))
+
+
+def _write_scope(out: Printer, report: ProofReport) -> None:
+    """Writes the three lists. A short report names their first entries, so the claims that serve others come last."""
+    claims = report["properties"]
+    scope = _shorten_skipped(VerdictScope.from_json({"assumed": report["axioms"], **report}), claims)
+    serving = {name for claim in claims for name in claim.get("premises", ())}
+    checked = tuple(sorted(scope.checked, key=lambda claim: claim.claim in serving))
+    kinds = {claim["name"]: claim["kind"] for claim in claims} if _is_clean_pass(report) else None
+    searched = report.get("only_searched", ())
+    write_lists(out, replace(scope, checked=checked), report["setting"], kinds=kinds, searched=searched)
 
 
 def _shorten_skipped(scope: VerdictScope, claims: Sequence[ClaimProofReport]) -> VerdictScope:
