@@ -208,5 +208,7 @@ CHANGES = (
     _proof("prove_after_search", search=True, refinement=False, threads=2),
     _relation(relations.search_laws, ("text",), 0.5, "prove.laws", "prove.shard"),
     _relation(relations.search_named, ("text",), 0.7, "prove.only"),
+    _relation(relations.search_derived, ("text",), 0.4),
+    _relation(relations.attempt_false_step, ("text",), 0.4, "prove.step"),
     _proof("prove_needed", needed=True),
 )

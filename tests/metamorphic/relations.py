@@ -6,6 +6,7 @@ import json
 import re
 from dataclasses import replace
 from pathlib import Path
+from random import Random
 from typing import Any
 from unittest import mock
 
@@ -15,6 +16,8 @@ from pyspec import run
 from pyspec.check.plan import safety_first
 from pyspec.check.temporal import partial_graph
 from pyspec.cli.commands import merge
+from pyspec.prove.conditions.solve import GUIDED, Outcome
+from pyspec.prove.stages import agenda, schedule
 from pyspec.run.reports import exits
 from tests.metamorphic.mutants import loosen_constants, mutate_behaviour, weaken_claim
 from tests.metamorphic.preludes import choose_neighbour
@@ -246,6 +249,61 @@ def search_named(session: Session, question: Question) -> None:
     if not _prove(session, session.write(changed, for_proof=True), question, only=name).ok:
         raise NotCompared("not proved")
     _require_no_violation(session, session.subject.keep_claims({name}), [[]], {name})
+
+
+def _name_premises(subject: Subject, random: Random) -> Subject:
+    """Gives each claim some others as premises. They may be false, and may name each other in a circle."""
+    names = [claim.name for claim in subject.claims if claim.provable]
+
+    def add_premises(claim: Claim) -> Claim:
+        others = [name for name in names if name != claim.name]
+        if not others:
+            return claim
+        premises = ", ".join(random.sample(others, random.randint(1, len(others))))
+        declared = rf"^((?:invariant|lemma|step) {claim.name}):"
+        return replace(claim, text=re.sub(declared, rf"\1 from {premises}:", claim.text))
+
+    return replace(subject, claims=tuple(map(add_premises, subject.claims)))
+
+
+def _prove_from_premises(session: Session, question: Question, subject: Subject, **options: Any) -> Any:
+    """Without the attempts that come before those from premises, and that close nearly all generated obligations."""
+    changed = _name_premises(session.rewrite(question, subject), session.random)
+    with (
+        mock.patch.object(agenda, "solve_together", lambda tasks: [Outcome("unknown", 0.0)] * len(tasks)),
+        mock.patch.object(schedule, "BRIEF", session.random.sample(GUIDED, 2)),
+    ):
+        result = _prove(session, session.write(changed, for_proof=True), question, **options)
+    if result.exit_code == exits.WRONG:
+        raise NotCompared("a proof is refused")
+    return result
+
+
+def search_derived(session: Session, question: Question) -> None:
+    """No list of premises gets a false claim proved."""
+    result = _prove_from_premises(session, question, session.subject)
+    verdicts = {claim.name: claim.verdict for proof in result.proofs for claim in proof.properties}
+    proved = {claim.name for claim in session.subject.claims if verdicts.get(claim.name) == "proved"} - {ANCHOR}
+    if not proved or session.reference.errors:
+        raise NotCompared("not proved")
+    if violated := proved & {*session.reference.names_with("violated")}:
+        raise Disagreement(f"proved from premises, but violated: {sorted(violated)}")
+
+
+def attempt_false_step(session: Session, question: Question) -> None:
+    """`prove --step` does not say that a false claim holds, if the claims that it assumes are true."""
+    reference = session.reference
+    violated = [claim.name for claim in session.subject.claims if claim.provable]
+    violated = [name for name in violated if name in reference.names_with("violated")]
+    if not violated or reference.errors:
+        raise NotCompared("no false claim")
+    name = session.random.choice(violated)
+    subject = session.subject.keep_claims({name, *reference.names_with("holds")})
+    if any(claim.name in violated and claim.name != name for claim in subject.claims):
+        raise NotCompared("a lemma is false too")
+    result = _prove_from_premises(session, question, subject, step=name)
+    if result.ok or "holds, if the rest does" in result.text:
+        raise Disagreement(f"{name} is violated, but its steps hold")
 
 
 def search_laws(session: Session, question: Question) -> None:

@@ -62,7 +62,6 @@ EXCUSED_OPTIONS = {
     "check --tla": "only selects the files to check: tests/tla",
     "prove --any-size": "the default, spelt out",
     "prove --explain": "proves nothing",
-    "prove --step": "never gives a verdict of success: tests/prove/test_one_step.py",
     "prove --recheck": "needs cvc5, which is optional; it can only withdraw a proof: tests/prove",
 }
 
