@@ -203,6 +203,11 @@ def test_a_ghost_that_only_the_refinement_read_is_left_out(pyspec_command):
     assert "acked" not in [var.name for var in load_spec("mine.pspec").vars]
 
 
+def test_a_proof_that_has_lost_its_refinement_does_not_claim_it(pyspec_command):
+    pyspec_command("new mine --from galera_nodes --bare")
+    assert "refines" not in Path("mine_proof.pspec").read_text()
+
+
 def test_a_proof_with_an_error_is_named_and_left_out(pyspec_command):
     Path("spec_proof.pspec").write_text("protocol spec_proof\nimport spec\nlemma stale: y\n")
     done = pyspec_command("new mine --from spec.pspec --full", COUNTER)

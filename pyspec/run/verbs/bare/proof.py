@@ -24,12 +24,20 @@ def outline_proof(main: ParsedText, path: str) -> ParsedText | None:
     if not any(map(_is_lemma, main.decls)) or any(isinstance(decl, s.Citation) for decl in main.decls):
         return None
     protocol = PurePosixPath(main.path).stem
-    lines = [f"protocol {PurePosixPath(path).stem}", f'"""A proof of the guarantees of {main.path}."""']
+    lines = [f"protocol {PurePosixPath(path).stem}", _describe_proof(main)]
     lines += ["", f"import {protocol}", ""]
     for claim in _list_proved(main):
         lines += [f"{claim.kind} {protocol}.{claim.name}{_write_premises(claim)}", ""]
     lines += (main.quote(decl) for decl in main.decls if isinstance(decl, s.PropertyDecl) and decl.kind == "hint")
     return ParsedText(path, "\n".join([*lines, write_importer_model(main, ()), ""]))
+
+
+def _describe_proof(main: ParsedText) -> str:
+    return f'"""A proof of the guarantees of {main.path}."""'
+
+
+def _is_refinement(decl: s.Decl) -> bool:
+    return isinstance(decl, s.RefinesDecl) or (isinstance(decl, s.Citation) and decl.kind == "refines")
 
 
 def _is_lemma(decl: s.Decl) -> bool:
@@ -61,9 +69,10 @@ def strip_proof(
     switches = {**switches, **{decl.name: False for decl in proof.decls if isinstance(decl, s.FlawDecl)}}
     splices = []
     for decl in proof.decls:
-        is_refinement = isinstance(decl, s.RefinesDecl) or (isinstance(decl, s.Citation) and decl.kind == "refines")
-        if is_refinement or isinstance(decl, s.FlawDecl | s.ModelDecl | s.ScenarioDecl):
+        if _is_refinement(decl) or isinstance(decl, s.FlawDecl | s.ModelDecl | s.ScenarioDecl):
             splices.append(proof.remove_lines(decl))
+        elif isinstance(decl, s.DocDecl) and any(map(_is_refinement, proof.decls)):  # it would still promise that
+            splices.append(proof.replace(decl, _describe_proof(main)))
         elif isinstance(decl, s.Citation) and decl.claim in moved:
             body = main.quote(moved[decl.claim]).partition(":")[2]
             splices.append(proof.replace(decl, f"{decl.kind} {decl.claim}{_write_premises(decl)}:{body}"))
