@@ -50,11 +50,12 @@ EXCUSED_CONSTRUCTS = {
     **dict.fromkeys(("word lane", "word stage", "word show"), _SCENARIO),
 }
 
+_FORMATS = ("verbose", "json", "junit", "sarif", "github")
 _COMMANDS = ("check", "prove", "simulate")
 _FORMAT = "writes a finished result in another format: tests/cli"
 _TLA_FILES = "only says where the files of a TLA+ model are: tests/tla"
 EXCUSED_OPTIONS = {
-    **{f"{command} --{name}": _FORMAT for command in _COMMANDS for name in ("json", "junit", "sarif", "github")},
+    **{f"{command} --{name}": _FORMAT for command in _COMMANDS for name in _FORMATS},
     **{f"{command} --{name}": _TLA_FILES for command in _COMMANDS for name in ("config", "library")},
     **{f"simulate --{name}": "only for walks that are not saved: tests/native" for name in ("engine", "threads")},
     "check --mpi": "needs mpiexec; tests/native/test_ranks.py compares it with a single process",

@@ -24,7 +24,7 @@ type Progress = Callable[[Status], object]
 
 @dataclass(frozen=True)
 class Job:
-    """The adapters of one file, and how long to search. It is called in a process with a fixed hash seed."""
+    """The adapters of one file, and how long to search."""
 
     file: str
     module: Reference
@@ -35,9 +35,3 @@ class Job:
     jobs: int
     replay: str | None
     fixtures: FixtureEffects | None = None  # of the one class
-
-    def __call__(self, progress: Progress) -> None:
-        # This import takes a tenth of a short test's time, so only the process that needs it pays for it.
-        from pyspec.codecheck.verbs.code_search import check_classes
-
-        check_classes(self, progress)

@@ -8,6 +8,7 @@ import shlex
 import sys
 import tempfile
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from pyspec.base import user_modules
@@ -23,7 +24,7 @@ from pyspec.codecheck.aborts import AbortedRun, describe_death
 from pyspec.codecheck.fixtures.places import FixtureEffects
 from pyspec.codecheck.reporting.results import Findings
 from pyspec.codecheck.verbs.code_findings import AdapterCheck
-from pyspec.codecheck.verbs.code_job import Job, Status
+from pyspec.codecheck.verbs.code_job import Job, Progress, Status
 from pyspec.run.reports.diagnostics import to_json
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.progress import progress_line
@@ -158,11 +159,18 @@ def _located(target: PathLike | type) -> tuple[str, Reference, str | None]:
         raise error("E0870", str(wrong), Span(path)) from None
 
 
+def _search(job: Job, progress: Progress) -> None:
+    """Runs in a process with a fixed hash seed. Only that one pays for importing the checker."""
+    from pyspec.codecheck.verbs.code_search import check_classes
+
+    check_classes(job, progress)
+
+
 def _carry_out(job: Job, report: _Report) -> None:
     try:
         # Workers are ended in the middle of a run, so they cannot remove the files of their nodes.
         with tempfile.TemporaryDirectory(prefix="pyspec-", dir=parent_folder(), ignore_cleanup_errors=True) as folder:
-            with_fixed_hash(job, report.note, temporary=folder, interactive=job.replay is not None)
+            with_fixed_hash(partial(_search, job), report.note, temporary=folder, interactive=job.replay is not None)
     except AbortedRun as aborted:
         raise _add_replay(job, aborted) from None
     except ChildDied as death:
