@@ -18,6 +18,7 @@ from tests.conform.walks import ROOT
 from tests.library import library_path
 
 PAGE = (ROOT / "docs" / "trace-validation.md").read_text(encoding="utf-8")
+MAPPINGS = (ROOT / "docs" / "log-mappings.md").read_text(encoding="utf-8")
 
 
 def section(title: str) -> str:
@@ -45,20 +46,19 @@ def test_mappings_of_the_library_fit_their_specification(path: Path) -> None:
 def test_every_key_of_a_mapping_is_described() -> None:
     from pyspec.conform.log.mapping import EVENT_KEYS, SECTIONS
 
-    text = section("The mapping")
     log = SECTIONS["log"]
     assert log is not None
     for key in {*log, *EVENT_KEYS}:
-        assert f"`{key}`" in text, key
+        assert f"`{key}`" in MAPPINGS, key
     for name in SECTIONS:
-        assert f"[{name}]" in text, name
+        assert f"[{name}]" in MAPPINGS, name
 
 
 def test_the_page_on_transactions_runs_and_has_every_level() -> None:
     from pyspec.histories.transactions import NAMES
 
     text = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
-    (code,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    (code,) = re.findall(r"```python\n(.*?)```", text.partition("\n## From Python\n")[2], re.DOTALL)
     exec(code, {})
     assert [name for name in NAMES if f"`{name}`" not in text] == []
 
@@ -67,7 +67,7 @@ def test_the_limits_are_stated() -> None:
     histories = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
     shared = [f"{MOST_DEPTH} levels", f"{MOST_DIGITS:,} digits", f"{MOST_CHARACTERS:,} characters"]
     assert all(limit in histories for limit in [*shared, f"{MOST_BYTES >> 30} GiB", f"{MOST_TIME_DIGITS} digits"])
-    assert all(limit in PAGE for limit in [*shared, f"{MOST_MAPPING_BYTES >> 20} MiB", f"{MOST_PATH} characters"])
+    assert all(limit in MAPPINGS for limit in [*shared, f"{MOST_MAPPING_BYTES >> 20} MiB", f"{MOST_PATH} characters"])
 
 
 def test_every_model_is_described() -> None:

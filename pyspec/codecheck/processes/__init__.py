@@ -1,4 +1,4 @@
-"""Nodes in any language: processes that read and write JSON lines (docs/other-languages.md)."""
+"""Nodes in any language: processes that read and write JSON lines (docs/node-protocol.md)."""
 
 from pyspec.codecheck.processes.child import NodeExited
 from pyspec.codecheck.processes.maelstrom import MaelstromResult, check_maelstrom

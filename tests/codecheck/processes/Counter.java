@@ -1,4 +1,4 @@
-// A node that uses only docs/other-languages.md: it counts requests in a file, and announces the count.
+// A node that uses only docs/node-protocol.md: it counts requests in a file, and announces the count.
 // With --bug it announces the count before it syncs. The JDK has no JSON parser, so it picks fields by pattern.
 import java.io.BufferedReader;
 import java.io.InputStreamReader;

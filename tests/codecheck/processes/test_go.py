@@ -69,7 +69,8 @@ def test_the_manual_shows_the_example_as_it_is() -> None:
     page = (ROOT / "docs/other-languages.md").read_text(encoding="utf-8")
     for name in ("node/main.go", "test_election.py"):
         assert (EXAMPLES / "election" / name).read_text(encoding="utf-8") in page, name
-    outline = page[page.index("func TestRuns") :].partition("```")[0].splitlines()
+    readme = (MODULE / "README.md").read_text(encoding="utf-8")
+    outline = readme[readme.index("func TestRuns") :].partition("```")[0].splitlines()
     whole = (EXAMPLES / "election/election_test.go").read_text(encoding="utf-8").splitlines()
     assert [line for line in outline if line not in whole and "// ..." not in line] == []
 

@@ -379,10 +379,11 @@ def test_a_failover_breaks_the_fenced_lock(monkeypatch):
     assert "forgotten" in str(checked(cls, runs=600).counterexample.reason)
 
 
-def test_the_manual_shows_the_examples_as_they_are():
+def test_the_manual_shows_the_lock_as_it_is_and_links_to_each_example():
     page = (EXAMPLE.parents[1] / "services.md").read_text()
+    assert all(part in page for part in (EXAMPLE.parent / "services/test_lock.py").read_text().split("\n\n\n"))
     for module, _, _ in EXAMPLES:
-        assert all(part in page for part in (EXAMPLE.parent / f"services/{module}.py").read_text().split("\n\n\n"))
+        assert f"(examples/services/{module}.py)" in page
 
 
 def test_assertions_see_simulated_time_also_at_a_crash_and_at_the_end():
