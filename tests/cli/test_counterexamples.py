@@ -2,6 +2,8 @@
 
 import shlex
 
+from pyspec.base.library import library
+from pyspec.run.reports import untried
 from pyspec.run.verbs.diagrams import maker
 
 VOTES = """protocol votes
@@ -56,7 +58,8 @@ def test_a_step_in_a_queue_names_its_message(pyspec_command):
     out = pyspec_command("check spec.pspec --engine python", PINGS).out
     assert "Ping(n=1) from Client1 to Server1 is lost" in out
     assert "Server1 receives Ping(n=2) from Client1" in out
-    assert "queue from Client1 to Server1: [Ping(n=2)] -> []" in out
+    assert "queue from Client1 to Server1 += [Ping(n=2)]" in out
+    assert "queue from Client1 to Server1 -= [Ping(n=2)]" in out
     assert "network." not in out
 
 
@@ -66,6 +69,31 @@ def test_a_certificate_is_spelled_out_once(pyspec_command):
     assert steps.count("{Vote(from=Node1), Vote(from=Node2)}") == 1
     assert "where cert1 = {Vote(from=Node1), Vote(from=Node2)}" in steps
     assert "kept: {} -> cert1" in steps
+
+
+def test_a_long_certificate_is_named_even_if_it_occurs_once(pyspec_command):
+    text = CERTIFIED.replace("invariant nothing_kept: all n in Node: n.kept == {}", "invariant no: network.Proof == {}")
+    out = pyspec_command("check spec.pspec --engine python -c Node=4", text.replace("== 2", "== 4")).out
+    assert "network.Proof += Proof(votes=cert1, from=" in out
+
+
+def test_the_initial_state_leaves_out_the_empty_network(pyspec_command):
+    out = pyspec_command("check spec.pspec --engine python", CERTIFIED).out
+    assert "Node.kept = {} for all" in out
+    assert "network.Vote = {}" not in out
+
+
+def test_it_begins_with_what_the_enabled_flaw_means(pyspec_command):
+    out = pyspec_command("check two_phase_commit --flaw commits_early --engine python").out
+    first = out.partition("Counterexample to consistent\n")[2].splitlines()[0]
+    assert first == "  flaw commits_early: The coordinator commits before every participant has prepared."
+
+
+def test_a_command_names_a_file_of_the_library_that_is_installed_in_the_working_folder(monkeypatch):
+    file = library()["paxos"]
+    monkeypatch.chdir(file.parents[2])
+    monkeypatch.setattr(untried, "is_installed", lambda: True)
+    assert untried.write_command("diagram", str(file), []) == "pyspec diagram paxos"
 
 
 def test_the_printed_command_draws_it_without_a_search(pyspec_command, monkeypatch):

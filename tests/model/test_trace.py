@@ -51,7 +51,7 @@ def trace(model: StateModel) -> Trace:
 def test_the_text_shows_each_action_and_only_its_changes(trace: Trace) -> None:
     lines = [line.strip() for line in trace.text().splitlines()]
     assert lines[0] == "0  initial state"
-    assert "Server.term = 0 for all" in lines and "network.Vote = bag{}" in lines
+    assert "Server.term = 0 for all" in lines and "network.Vote = bag{}" not in lines
     assert "1  Server1.ask" in lines
     assert "Server1.term: 0 -> 1" in lines and "Server1.log: [] -> [Entry(term=1)]" in lines
     assert "network.Vote += Vote(term=1, granted=true, from=Server1, to=Server2)" in lines

@@ -8,9 +8,11 @@ from pyspec.model.data.values import Bag, Map, Rec, Value, show
 from pyspec.model.traces.interleaving import StepRow
 from pyspec.model.traces.steps import TraceData
 
+MOST_INLINE = 60  # characters of a certificate that occurs once; a longer one would hide the message around it
+
 
 def name_certificates(trace: TraceData, rows: list[StepRow]) -> list[StepRow]:
-    """Returns the rows with names for the certificates that occur twice. Each is spelled out after its first use."""
+    """Returns the rows with names for long or repeated certificates. Each is spelled out after its first use."""
     signed = {info.type.name for info in trace.instance.spec.messages if info.signed} if trace.instance else set()
     if not signed:
         return rows
@@ -18,12 +20,13 @@ def name_certificates(trace: TraceData, rows: list[StepRow]) -> list[StepRow]:
     values += [value for state in trace.states() for value in state.values().values()]
     texts = {show(one) for one in _list_parts(values, set()) if _is_certificate(one, signed)}
     whole = "\n".join(line for row in rows for line in row.lines)
+    worth_a_name = (text for text in texts if whole.count(text) > 1 or len(text) > MOST_INLINE)
     # The longest first, since it may contain another, which then occurs only in its definition.
-    repeated = sorted((text for text in texts if whole.count(text) > 1), key=lambda text: (-len(text), text))
+    to_name = sorted(worth_a_name, key=lambda text: (-len(text), text))
     names: dict[str, str] = {}
 
     def shorten(line: str, definitions: list[str]) -> str:
-        for text in repeated:
+        for text in to_name:
             if text in line and text not in names:
                 name = names[text] = f"cert{len(names) + 1}"
                 definitions.append(f"  where {name} = {{{shorten(text[1:-1], definitions)}}}")

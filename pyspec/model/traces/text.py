@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import textwrap
 from collections.abc import Callable, Container, Iterator
 from itertools import pairwise, takewhile
 from typing import TYPE_CHECKING, Any
@@ -24,12 +25,13 @@ if TYPE_CHECKING:
     from pyspec.model.traces.temporal import Run
 
 LONG = 60  # characters of an old and a new value side by side
+WIDTH = 120  # columns of a line of prose
 
 
 def trace_text(trace: TraceData) -> str:
     """Numbered steps; the initial state in full, then only what changes. Consecutive ticks are shown as one."""
     width = len(str(len(trace.steps)))
-    lines = list(show_edits(trace.instance.spec, trace.instance.flaws)) if trace.instance else []
+    lines = list(_describe_flaws(trace.instance.spec, trace.instance.flaws)) if trace.instance else []
     if trace.instance and (ticks := trace.instance.ticks_per_unit) > 1:
         lines.append(f"  A unit of time has {ticks} ticks here, and timers show {ticks} times what is left.")
     rows = name_certificates(trace, list(_list_rows(trace)))
@@ -59,8 +61,10 @@ def _list_rows(trace: TraceData) -> Iterator[StepRow]:
             news = ["... and here evaluation fails"]
         elif instead:
             news = list(instead[number])
+        elif before is None and trace.start == TraceData.start:
+            news = initial(step.state, instance, hidden | _list_empty_pools(step.state, instance))
         elif before is None:
-            news = initial(step.state, instance, hidden if trace.start == TraceData.start else trace.hidden - controls)
+            news = initial(step.state, instance, trace.hidden - controls)
         else:
             news = changes(before, step.state, instance, hidden)
         action = instance.action(step.action) if instance and instance.spec.processes and step.action else None
@@ -96,14 +100,16 @@ def _list_forgeries(trace: TraceData) -> dict[int, list[str]]:
     return lines
 
 
-def show_edits(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[str]:
-    """Yield the lines that show how these flaws change the protocol."""
+def _describe_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[str]:
+    """Yield the lines that say what these flaws mean, and show how they change the protocol."""
     for flaw in spec.flaws:
-        if flaw.name in flaws:
+        if flaw.name in flaws and (flaw.doc or flaw.edits):
+            heading = f"flaw {flaw.name}: {' '.join(flaw.doc.split())}" if flaw.doc else f"flaw {flaw.name}"
+            yield from textwrap.wrap(heading, WIDTH, initial_indent="  ", subsequent_indent="    ")
             for edit in flaw.edits:
                 place, *difference = edit.difference
-                yield f"  flaw {flaw.name}, {place}:"
-                yield from (f"    {line}" for line in difference)
+                yield f"    {place}:"
+                yield from (f"      {line}" for line in difference)
 
 
 def group_ticks(trace: TraceData) -> Iterator[tuple[int, int]]:
@@ -411,12 +417,24 @@ def _list_controls(instance: Instance | None) -> set[str]:
     return {var.name for var in instance.spec.vars if var.control} if instance else set()
 
 
+def _list_empty_pools(state: State, instance: Instance | None) -> set[str]:
+    """The parts of the network that hold no message."""
+    values = state.values()
+    return (
+        {var.name for var in instance.spec.vars if var.kind == "pool" and not values.get(var.name)}
+        if instance
+        else set()
+    )
+
+
 def _change(path: str, old: Value, new: Value, of: ty.Type | None, kind: str) -> Iterator[str]:
     if isinstance(old, Map) and isinstance(new, Map) and all(key in old for key in new):
         inner = of.value if isinstance(of, ty.Map) else None
         for key in new:
             if old[key] != new[key]:
-                yield from _change(_at(path, key, kind), old[key], new[key], inner, "var")
+                yield from _change(
+                    _at(path, key, kind), old[key], new[key], inner, "queue" if kind == "channel" else "var"
+                )
         return
     if isinstance(old, Rec) and isinstance(new, Rec) and old._name == new._name and isinstance(of, ty.Record):
         for (name, field), was, now in zip(of.fields, old._values, new._values, strict=True):
@@ -424,7 +442,10 @@ def _change(path: str, old: Value, new: Value, of: ty.Type | None, kind: str) ->
                 yield from _change(f"{path}.{name}", was, now, field, "var")
         return
     text = f"{path}: {show(old, of)} -> {show(new, of)}"
-    few = kind not in ("pool", "channel") and len(text) - len(path) <= LONG
+    if kind == "queue" and isinstance(old, tuple) and old and old[1:] == new:
+        yield f"{path} -= {show(old[:1], of)}"
+        return
+    few = kind not in ("pool", "channel", "queue") and len(text) - len(path) <= LONG
     yield from [text] if few else _difference(path, old, new, of, text)
 
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from pyspec.base.library import library
+from pyspec.base.library import is_installed, library
 from pyspec.base.words import plural
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.text import name_within, plain
@@ -23,10 +23,10 @@ def write_check_command(file: str, options: Sequence[str]) -> str:
 
 
 def write_command(command: str, file: str, options: Sequence[str]) -> str:
-    """A command line for a file. One of the library goes by its name, unless it is in the working folder."""
+    """A command line for a file. One of the library goes by its name, except in a checkout of pyspec."""
     place = shown(file)
     names = (name for name, path in library().items() if path == Path(file).resolve())
-    if os.path.isabs(place) or place.startswith(os.pardir):
+    if is_installed() or os.path.isabs(place) or place.startswith(os.pardir):
         place = next(names, place)
     return plain(shlex.join(["pyspec", command, place, *options]))
 
