@@ -2,6 +2,8 @@
 
 import shlex
 
+import pytest
+
 from pyspec.base.library import library
 from pyspec.run.reports import untried
 from pyspec.run.verbs.diagrams import maker
@@ -46,12 +48,45 @@ role Node:
 invariant nothing_kept: all n in Node: n.kept == {}
 model ci: Node = 2
 """
+SAFE = """protocol safe
+var time: 0..50 = 0
+var is_near: bool = false
+var code: 0..12 = 0
+var is_open: bool = false
+action tick:
+    when time < 50 and not is_near
+    time += 1
+action approach:
+    when not is_near
+    is_near = true
+action dial:
+    when is_near and code == 0
+    any x in 1..12
+    code = x
+action open:
+    when code == 12
+    is_open = true
+invariant shut: not is_open
+"""
 
 
 def test_it_has_the_place_of_the_claim_and_the_elements_that_it_counts(pyspec_command):
     out = pyspec_command("check spec.pspec --engine python", VOTES).out
     assert "  spec.pspec:7: unanimous is false:" in out
     assert "named() = {Option1, Option2}" in out
+
+
+def test_a_count_lists_what_it_counts(pyspec_command):
+    text = VOTES.replace("len(named()) <= 1", "count(o in Option where exists v in Voter: v.vote == o) <= 1")
+    assert "= 2: {Option1, Option2}" in pyspec_command("check spec.pspec --engine python", text).out
+
+
+def test_a_goal_that_is_never_reached_has_the_values_that_keep_it_false(pyspec_command):
+    claim = "liveness both_arrive: eventually all c in Client: c.sent == 2"
+    text = PINGS.replace("invariant in_order: all s in Server: s.first != 2", claim)
+    reason = pyspec_command("check spec.pspec --engine python", text).out.partition("is false:")[2]
+    assert "with c = Client1:" in reason
+    assert "Client1.sent = 0" in reason
 
 
 def test_a_step_in_a_queue_names_its_message(pyspec_command):
@@ -61,6 +96,13 @@ def test_a_step_in_a_queue_names_its_message(pyspec_command):
     assert "queue from Client1 to Server1 += [Ping(n=2)]" in out
     assert "queue from Client1 to Server1 -= [Ping(n=2)]" in out
     assert "network." not in out
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_needless_step_before_a_wide_choice_is_removed(pyspec_command, seed):
+    out = pyspec_command(f"simulate spec.pspec --engine python --seed {seed}", SAFE).out
+    assert "  2  dial" in out
+    assert "tick" not in out
 
 
 def test_a_certificate_is_spelled_out_once(pyspec_command):

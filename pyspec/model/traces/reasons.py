@@ -179,11 +179,21 @@ def _values(expr: core.Expr, scope: Scope) -> Lines:
     for part in _reads(expr, frozenset(), expr.written is not None):
         try:
             line = f"    {with_values(part, scope.locals)} = {show(evaluate(part, scope), part.type)}"
+            if counted := _find_counted(part):
+                line += f": {show(evaluate(counted, scope), counted.type)}"
         except EvaluationError:
             continue
         if line not in lines and part is not expr:  # the line above has the value of the whole
             lines.append(line)
     return lines
+
+
+def _find_counted(expr: core.Expr) -> core.Expr | None:
+    """The set behind `count(x in S where p)`. Nobody wrote it, so it gets no line of its own."""
+    is_size = isinstance(expr, core.Op) and expr.op == "set.size" and expr.written is not None
+    return next(
+        (one for one in _expressions(expr) if is_size and isinstance(one, core.SetComp) and one.written is None), None
+    )
 
 
 def _reads(expr: core.Expr, bound: frozenset[str], only_written: bool) -> list[core.Expr]:

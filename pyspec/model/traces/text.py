@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Any
 from pyspec.base.origin import Origin
 from pyspec.lang import core
 from pyspec.lang.core import types as ty
+from pyspec.lang.core.walk import descendants_through_calls
 from pyspec.model.data.errors import EvaluationError
 from pyspec.model.data.state import State
 from pyspec.model.data.values import Atom, Bag, Map, Rec, Value, ordered, show
-from pyspec.model.instances.evaluate import Scope
+from pyspec.model.instances.evaluate import Scope, evaluate
 from pyspec.model.instances.instance import Instance
 from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.certificates import name_certificates
@@ -177,7 +178,7 @@ def explanation(trace: TraceData) -> list[str]:
     if prop.kind in LIVENESS:
         from pyspec.model.traces.starved import advice
 
-        return [*_liveness_lines(prop, trace.failing), *advice(trace, prop)]
+        return [*_liveness_lines(prop, trace.failing), *_explain_goal(trace, prop), *advice(trace, prop)]
     from pyspec.model.traces.explain import explain
 
     lines = explain(prop, trace.states(), trace.instance)
@@ -259,6 +260,24 @@ def _liveness_lines(prop: core.Property, failing: Failing) -> list[str]:
     bindings = f"with {', '.join(f'{n} = {show(v)}' for n, v in failing.params)}: " if failing.params else ""
     parts = [prop.body] + ([prop.second] if prop.second is not None else [])
     return [bindings + LIVENESS[prop.kind].format(*(with_values(part, {}) for part in parts))]
+
+
+def _explain_goal(trace: TraceData, prop: core.Property) -> list[str]:
+    """The values that make the goal of a liveness property false where the run ends."""
+    from pyspec.model.traces.reasons import because
+
+    assert trace.instance is not None and trace.failing is not None
+    functions = {function.name: function for function in trace.instance.spec.functions}
+    goal = prop.body if prop.second is None else prop.second
+    if any(isinstance(node, core.Prime) for node in descendants_through_calls(goal, functions)):
+        return []
+    scope = Scope(trace.states()[-1].values(), None, functions, dict(trace.failing.params))
+    try:
+        why = [] if evaluate(goal, scope) else because(goal, scope)
+    except EvaluationError:
+        return []
+    # A single line would only repeat the goal.
+    return ["in the last state:", *(f"  {line}" for line in why)] if len(why) > 1 else []
 
 
 # ----------------------------------------------------------------------------------------------- labels
