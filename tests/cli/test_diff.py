@@ -44,10 +44,19 @@ def test_the_command_and_the_function_agree_on_a_difference(diff: Any) -> None:
     assert (done.code, done.json["newly_possible"]["trace"]["length"]) == (1, 3)
     assert changes(done) == [("small", "holds", "violated")]
     result = run.diff("old.pspec", Path("new.pspec"), engine="python")
-    assert result.to_json() == done.json and str(result).split() == diff(OLD, LONGER, "").out.split()
+    assert result.to_json() == done.json and str(result).split() == diff(OLD, LONGER, "--verbose").out.split()
     assert (result.verdict, result.shared, result.no_longer_possible) == ("different", ("n",), None)
     assert "n: 2 -> 3" in result.newly_possible
     assert result.changed == (run.VerdictChange("invariant", "small", "holds", "violated"),)
+
+
+def test_the_last_line_names_what_the_new_version_violates(diff: Any) -> None:
+    assert diff(OLD, LONGER, "").out.endswith("The versions differ. The new one violates small.\n")
+
+
+def test_a_short_report_has_no_other_run_beside_a_counterexample(diff: Any) -> None:
+    assert diff(OLD, LONGER, "").out.count("initial state") == 1
+    assert diff(OLD, LONGER, "--verbose").out.count("initial state") == 2
 
 
 def test_verdicts_alone_are_a_difference(diff: Any) -> None:

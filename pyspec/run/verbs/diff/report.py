@@ -11,7 +11,7 @@ from pyspec.run.reports import exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.schema import TraceReport
 from pyspec.run.reports.scope import bracket_constants, write_scope
-from pyspec.run.reports.text import Line, Printer, plain, wrap
+from pyspec.run.reports.text import Line, Printer, abridge, name_within, plain, wrap
 from pyspec.run.verbs.diff.schema import (
     ActionChangeReport,
     DefinitionChangeReport,
@@ -29,6 +29,7 @@ CONCLUSIONS = {
     "different": "The versions differ.",
     "unknown": "The comparison did not finish.",
 }
+BROKEN_COLUMNS = 70  # for names in the last line, which is not wrapped
 
 
 def introduction(report: DiffReport) -> Iterator[str]:
@@ -143,14 +144,17 @@ def choose_run(report: DiffFindings) -> TitledRun | None:
 
 
 def _write_findings(out: Printer, report: DiffReport) -> None:
-    """Of the counterexamples, only one is shown. `check --property` shows any other."""
+    """Of the counterexamples, only one is shown, and a short report has no other run beside it."""
     out.print()
     leading = choose_run(report)
-    shown = [*(report[direction]["trace"] for direction in DIRECTIONS), leading and leading.trace]
+    extra = [report[direction]["trace"] for direction in DIRECTIONS]
+    is_broken = any(change["trace"] for change in report["changed"])
     for line, trace in sections(report):
         out.print(Line(plain(line), "bold"))
-        if trace and any(trace is one for one in shown):
+        if trace and leading and trace is leading.trace:
             out.print(trace["text"] + "\n")
+        elif trace and any(trace is one for one in extra):
+            out.print(abridge(trace["text"] + "\n", "  --verbose shows it") if is_broken else trace["text"] + "\n")
     for heading, *lines in map(machine_lines, report["machines"]):
         out.print(Line(plain(heading), "bold"))
         out.print("".join(f"  {plain(line)}\n" for line in lines))
@@ -170,7 +174,14 @@ def write(out: Printer, report: DiffReport) -> None:
     write_scope(out, VerdictScope.from_json(report))
     unseen = report["not_exercised"]
     advice = f" Try: {unseen['command']}" if unseen and unseen["command"] else ""
-    out.print(Line(conclude(report) + advice, "green" if report["verdict"] == "same" and not unseen else "bold"))
+    style = "green" if report["verdict"] == "same" and not unseen else "bold"
+    out.print(Line(conclude(report) + _name_broken(report) + advice, style))
+
+
+def _name_broken(report: DiffFindings) -> str:
+    """A sentence with the properties that only the new version violates, or nothing."""
+    names = [change["name"] for change in report["changed"] if change["new"] == "violated"]
+    return plain(f" The new one violates {name_within(names, BROKEN_COLUMNS)}.") if names else ""
 
 
 def outcomes_of(report: DiffFindings) -> Iterator[Outcome]:
