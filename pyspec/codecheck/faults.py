@@ -55,9 +55,9 @@ def _of_service(
 
 
 _NEVER = "it never took effect"
-_NO_MESSAGE = "no message or connection met it"
-_NO_DATAGRAM = "no datagram met it"
-_NO_WRITE = "no write met it"
+_NO_MESSAGE = "no message or connection was affected in these runs"
+_NO_DATAGRAM = "no datagram was affected in these runs"
+_NO_WRITE = "no write was affected in these runs"
 _ROWS = (
     FaultRow("delay", "always", _NO_MESSAGE, mixed=0, alone=6, lasting=2),
     FaultRow("pause", "always", _NEVER, mixed=2, alone=3, lasting=0),
@@ -110,8 +110,8 @@ _ROWS = (
     _of_service("lost_reply", _NO_WRITE),
     _of_service("outage", _NEVER),
     _of_service("failover", _NO_WRITE, forgets_writes=True),
-    _of_service("silent_master", "no connection met it", case_of="failover"),
-    _of_service("demotion", "no write or blocked command met it", case_of="failover"),
+    _of_service("silent_master", "no connection was affected in these runs", case_of="failover"),
+    _of_service("demotion", "no write or blocked command was affected in these runs", case_of="failover"),
     _of_service("unsynced_restart", _NO_WRITE, forgets_writes=True),
     _of_service("expiry_in_pause", "no key expired while its writer was paused", case_of="pause", ends_lease=True),
     _of_service("connection_loss", _NEVER),

@@ -53,7 +53,7 @@ def test_weaker_evidence_is_counted_apart():
 def test_what_prevents_a_pass_is_never_left_out():
     skipped = [SkippedClaim(name, f"reason {name}", excused=True) for name in CLAIMS]
     lines = list_brief_lines(VerdictScope(skipped=(*skipped, SkippedClaim("vital", "no time"))))
-    assert lines[0].endswith(" and 11 more; see --verbose")
+    assert lines[0].endswith("); and 11 more; see --verbose")
     assert lines[1:] == ["  SKIPPED: vital (no time)"]
 
 

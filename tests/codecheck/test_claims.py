@@ -308,7 +308,7 @@ def test_the_lists_are_in_the_type_the_json_and_the_text(tmp_path):
     (tmp_path / "mine.py").write_text(LATE.replace("FAULTS", "['loss']").replace("BODY", "None"))
     result = run.refine(tmp_path / "mine.py", jobs=1)
     data = result.to_json()
-    assert result.exit_code == 3 and "SKIPPED: loss (no datagram met it)" in result.text
+    assert result.exit_code == 3 and "SKIPPED: loss (no datagram was affected in these runs)" in result.text
     assert [claim.claim for claim in result.checked] == ["exceptions", "check"]
     assert result.skipped == result.checks[0].skipped
     assert data["skipped"] == data["checks"][0]["skipped"] == [vars(claim) for claim in result.skipped]

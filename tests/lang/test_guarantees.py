@@ -93,7 +93,7 @@ def test_a_broken_guarantee_leads_the_reports_for_ci(counter):
 def test_a_broken_helper_alone_fails_and_says_so(counter):
     result = run.check(counter(2), engine="python")
     assert result.exit_code == 1
-    assert "only helpers failed: every guarantee that was checked holds" in result.text
+    assert "only helper properties failed: every guarantee that was checked holds" in result.text
 
 
 @pytest.mark.compiler

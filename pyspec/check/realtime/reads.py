@@ -12,7 +12,7 @@ from pyspec.lang.core.walk import children, descendants_through_calls, functions
 from pyspec.lang.desugar.clocks import TIME_GOES_ON, URGENT
 from pyspec.lang.desugar.enabled import TAKEN, UNAIDED
 
-ABOUT_TICKS = "a claim about ticks"
+ABOUT_TICKS = "it reads exact times, so only whole ticks count"
 _MIRRORED = {"lt": "gt", "le": "ge", "gt": "lt", "ge": "le", "eq": "eq", "ne": "ne"}
 COMPARISONS = frozenset(_MIRRORED)
 #: The comparisons of a remaining time with a number that only ask whether it is 0.

@@ -55,4 +55,5 @@ def _find_action(entry: dict[str, Any]) -> str | None:
 
 
 def _refuse(file: str, reason: str) -> SpecError:
-    return error("E0825", f"this is not a trace in ITF: {reason}", Span(file), "any other log needs --map")
+    hint = "any other log needs --map MAP.toml, which says what action each event is: see docs/trace-validation.md"
+    return error("E0825", f"this is not a trace in ITF: {reason}", Span(file), hint)

@@ -60,7 +60,7 @@ def _sum_up(scope: VerdictScope, kinds: Mapping[str, str]) -> list[Line]:
         names = [name for name, kind in evidence.items() if kind == leading]
         lines.append(Line(plain(f"  checked: {name_within(names, BRIEF_COLUMNS - len(grounds))}{grounds}")))
     if scope.assumed:
-        entries = [shorten(one, BRIEF_COLUMNS - len(" and 99 more"), placeholder=" ...") for one in scope.assumed]
+        entries = [shorten(one, BRIEF_COLUMNS - len("; and 99 more"), placeholder=" ...") for one in scope.assumed]
         lines.append(Line(plain(f"  assumed: {name_within(entries, BRIEF_COLUMNS, '; ')}")))
     if excused := _group_by_reason(one for one in scope.skipped if one.excused):
         entries = [f"{name_within(claims, BRIEF_COLUMNS // 2)} ({reason})" for reason, claims in excused.items()]

@@ -319,7 +319,7 @@ def _qualify_failure(report: Report) -> str:
     failed = {"helper" if check.name in helpers else check.code for check in checks}
     claims = (prop for prop in report["properties"] if prop["name"] not in helpers)
     verdicts = {prop["verdict"] for prop in claims if prop["kind"] in ("invariant", "step")}
-    supporting = {"helper": "helpers", **SUPPORTING}
+    supporting = {"helper": "helper properties", **SUPPORTING}
     if not failed or not failed <= supporting.keys() or not verdicts or "violated" in verdicts:
         return ""
     kinds = " and ".join(words for kind, words in supporting.items() if kind in failed)
