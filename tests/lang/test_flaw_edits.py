@@ -236,7 +236,7 @@ def test_an_importer_turns_the_edit_on_and_its_counterexample_shows_it(tmp_path:
     assert check(instantiate(load_spec(write(tmp_path, "q", IMPORTER)))).verdict == "holds"
     path = write(tmp_path, "q", add_flaw("", IMPORTER))
     trace = check(instantiate(load_spec(path), flaws=("bug",))).properties[0].trace
-    assert trace.text().startswith("  flaw bug\n    in go:\n      - low(x)\n      + x < 3\n  0  ")
+    assert trace.text().startswith("  flaw bug: A bug.\n    in go:\n      - low(x)\n      + x < 3\n  0  ")
     write(tmp_path, "p", add_flaw("in go: low(x) becomes gone"))
     with pytest.raises(SpecError, match="E0570"):
         instantiate(load_spec(path), flaws=("bug",))
