@@ -45,7 +45,8 @@ WITNESS_STATES = {"native": 300_000, "python": 3_000}
 class ForgettingSearch:
     """Makes the searches of one check. What one has learned about the rules holds for the later ones.
 
-    Unless it `explains`, a warning does not get a search for a better run.
+    Unless it `explains`, no note names the rules, and a warning does not get a search for a better run. Then several
+    ranks can use the rules too.
     """
 
     def __init__(
@@ -58,13 +59,15 @@ class ForgettingSearch:
 
     def __call__(self, instance: Instance, options: SearchOptions) -> SearchedInstance:
         """A result with the verdicts and the runs of the full model."""
-        if obstacle := name_obstacle(instance, options):
+        if obstacle := name_obstacle(instance, options if self.explains else replace(options, ranks=None)):
             result, instance = self.search(instance, options)
             note = f"no message is forgotten with {obstacle}"
             return SearchedInstance(replace(result, notes=(*result.notes, note)), instance)
         attempts = _ForgettingAttempts(self, instance, options)
-        attempts.run()
-        self.objections.tidy(options)
+        try:
+            attempts.run()
+        finally:
+            self.objections.tidy(options)
         for number, (reason, run) in sorted(self.objections.dropped.items()):
             if number < len(instance.forgets):
                 message = f"this rule is not used: {reason}"
@@ -126,7 +129,8 @@ class _ForgettingAttempts:
             self.full = widen_like(self.full, reduced)
             if confirmed := self._confirm(result, forgetting, rules):
                 self.ledger.make_main(self._with_open(confirmed, apart))
-                self.ledger.note(f"states are counted without obsolete messages ({plural(len(numbers), 'rule')})")
+                if self._owner.explains:
+                    self.ledger.note(f"states are counted without obsolete messages ({plural(len(numbers), 'rule')})")
                 if apart:
                     self._search_apart(apart)
                 return
