@@ -85,7 +85,7 @@ def test_the_harm_comes_first(pyspec_command: Any, engine: str) -> None:
 
 
 def test_a_single_property(pyspec_command: Any) -> None:
-    done = pyspec_command("check spec.pspec --property tidy", BROKEN)
+    done = pyspec_command("check spec.pspec --property tidy --verbose", BROKEN)
     assert "Counterexample to tidy" in done.out
     assert [line for line in done.out.splitlines() if "small" in line] == [
         "  skipped: small, unharmed (not named with --property)"

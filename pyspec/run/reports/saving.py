@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pyspec.base.files import write_whole
+from pyspec.base.library import list_library_files
+from pyspec.run.reports.paths import name_portably, renamed
 from pyspec.run.reports.report import violated_traces
 
 if TYPE_CHECKING:
@@ -35,4 +37,8 @@ def save_counterexample(report: Report) -> str | None:
     """Writes a report as `check --json` would, if it has a failing run, and returns the file."""
     runs = [("error", report["error_trace"]), *violated_traces(report)]
     name = next((name for name, trace in runs if trace and trace.get("steps")), None)
-    return name and save_run(Path(), f"{report['protocol']}-{name}.json", json.dumps(report))
+    if name is None:
+        return None
+    # The file may be sent to someone whose library is elsewhere.
+    portable = renamed(report, {str(path): name_portably(str(path)) for path in list_library_files().values()})
+    return save_run(Path(), f"{report['protocol']}-{name}.json", json.dumps(portable))
