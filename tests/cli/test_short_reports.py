@@ -76,3 +76,10 @@ def test_a_proof_leaves_out_what_every_proof_says(pyspec_command):
         "PROVED for any size: every invariant, lemma and step property",
     ]
     assert "Node has at least one element" in pyspec_command("prove spec.pspec --no-search --jobs 1 --verbose").out
+
+
+def test_refine_of_a_specification_names_the_commands_that_were_meant(pyspec_command):
+    done = pyspec_command("refine paxos")
+    assert done.code == 2
+    assert "paxos is a specification, not a test" in done.err
+    assert "pyspec refine campaign NAME" in done.err

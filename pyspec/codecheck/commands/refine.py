@@ -6,6 +6,7 @@ import os
 
 import click
 
+from pyspec.base.library import find_in_library
 from pyspec.base.parts import list_commands
 from pyspec.cli.output.help import MANUAL, LazyCommands, UncutGroup
 
@@ -14,6 +15,9 @@ class RefineGroup(UncutGroup):
     """Reads `pyspec refine FILE.py` as `pyspec refine test FILE.py`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if args and args[0] not in self.commands and not os.path.exists(args[0]) and find_in_library(args[0]):
+            own, bundled = "`pyspec refine FILE.py` tests your program", "`pyspec refine campaign NAME` a bundled one"
+            raise click.UsageError(f"{args[0]} is a specification, not a test: {own}, and {bundled}", ctx)
         files = [word for word in args if word.partition("::")[0].endswith(".py")]
         if args and args[0] not in self.commands and os.path.exists(args[0]):
             files.append(args[0])  # `test` says what is wrong with it, also in the reports

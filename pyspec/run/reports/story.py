@@ -177,7 +177,8 @@ def oddities(out: Printer, report: Report, told: Container[DiagnosticReport] = (
     names = never_fired(report)
     if names:
         placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
-        out.print(wrap(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed))))
+        advice = "; if that is not intended, look at the guards, or enlarge the model"
+        out.print(wrap(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed), advice)))
     if warnings := [warning for warning in (*report["warnings"], *report.get("doubts", ())) if warning not in told]:
         out.print()
         diagnostics.show(out, map(diagnostics.from_json, warnings))

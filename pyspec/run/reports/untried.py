@@ -39,7 +39,8 @@ def describe_untried(reports: Sequence[Report], importers: Sequence[str] = ()) -
         parts.append(f"{plural(len(models), 'model')} of the file ({write_check_command(file, ['-m', '*'])})")
     has_hunted = any("larger" in report and not report["larger"]["is_brief"] for report in reports)
     if not has_hunted and (options := untried.get("larger")):
-        parts.append(f"larger models ({write_check_command(file, options)})")
+        which = "still larger models" if any("larger" in report for report in reports) else "larger models"
+        parts.append(f"{which} ({write_check_command(file, options)})")
     parts += [describe_importers(importers)] if importers else []
     return f"not tried: {'; '.join(parts)}" if parts else ""
 
