@@ -79,7 +79,7 @@ def test_damage_that_cannot_be_repaired_stops_the_node(tmp_path: Path, record: i
     change(tmp_path / LAST, flip(100))  # the copy; what the file says of the place still stands
     change(tmp_path / LOG, flip(ends[record] + HEADER.size + 5))
     before = (tmp_path / LOG).read_bytes()
-    with pytest.raises(Corrupt, match=rf"log-00000000 is damaged at byte {ends[record]},.*docs/formats\.md"):
+    with pytest.raises(Corrupt, match=rf"log-00000000 is damaged at byte {ends[record]},.*docs/clusters\.md"):
         load(tmp_path)
     assert (tmp_path / LOG).read_bytes() == before
 

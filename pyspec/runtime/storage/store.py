@@ -236,7 +236,7 @@ class Store:
         if length < kept.end or (length < len(data) and not torn(data, length)):
             raise Corrupt(
                 f"{self._log()} is damaged at byte {length}, in a record that may have been acknowledged: this node "
-                f"cannot start from this disk. Replace it with a new node; see {manual_page('formats.md')}"
+                f"cannot start from this disk. Replace it with a new node; see {manual_page('clusters.md')}"
             )
         return data[:length]
 
@@ -246,7 +246,7 @@ class Store:
         name = f"snapshot-{self._generation:08d}"
         payload = sound_frame(self._disk.read(name), 0)
         if payload is None:
-            raise Corrupt(f"{name} is damaged: replace this node with a new one; see {manual_page('formats.md')}")
+            raise Corrupt(f"{name} is damaged: replace this node with a new one; see {manual_page('clusters.md')}")
         return list(self._decode(payload))
 
     def _encode(self, records: tuple[Any, ...]) -> bytes:
