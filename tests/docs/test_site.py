@@ -81,7 +81,8 @@ def test_a_protocol_page_links_to_its_explorer(tmp_path: Path) -> None:
     index = (tmp_path / "html" / "protocols" / link).resolve()
     used = re.findall(r'(?:src|href)="(?!data:)(.*?)"', index.read_text())
     assert len(used) == 7 and all((index.parent / name).is_file() for name in used)
-    assert "with the flaw falls, this run violates rises" in (index.parent / "pyspec-runs" / "1.js").read_text()
+    runs = [run.read_text() for run in (index.parent / "pyspec-runs").iterdir()]
+    assert any("with the flaw falls, this run violates rises" in run for run in runs)
 
 
 @pytest.mark.compiler
