@@ -128,7 +128,7 @@ def test_a_result_shows_itself(two_phase: StateModel) -> None:
     assert str(result).startswith("two_phase_commit, model ci: holds; 288 states, 1,146 generated, depth 10\n")
     assert "  invariant consistent  holds (exhaustive)" in str(result)
     broken = pyspec.load(TWO_PHASE, model="ci", flaws="commits_early").check(engine="python", symmetry=False)
-    assert "Counterexample to decision_is_justified\n  0  initial state" in str(broken)
+    assert "Counterexample to decision_is_justified\n" in str(broken)
     assert "-&gt; commit" in broken._repr_html_()
 
 

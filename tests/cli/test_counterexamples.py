@@ -145,3 +145,9 @@ def test_the_printed_command_draws_it_without_a_search(pyspec_command, monkeypat
     drawn = pyspec_command(" ".join([*words, "--format", "mermaid", "-o", "-"]))
     assert drawn.code == 0
     assert "unanimous is false" in drawn.out
+
+
+def test_an_initial_state_with_nothing_to_show_is_no_idle_step(pyspec_command):
+    text = "protocol p\nnetwork set\nmessage Hi\naction greet: send Hi\ninvariant silent: Hi not in network\n"
+    out = pyspec_command("check spec.pspec --engine python", text).out
+    assert "  0  initial state\n  1  greet\n" in out

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.repository import ROOT
 
-BLOCK = re.compile(r"^(?:<!-- ([^\n]*) -->\n)?```([a-z]*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
+BLOCK = re.compile(r"^(?:<!-- ([^\n]*) -->\n)?```([a-z-]*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
 
 @dataclass

@@ -123,6 +123,7 @@ def test_the_example_of_the_readme() -> None:
 
 def test_the_tutorial() -> None:
     follow((home() / "docs" / "tutorial.md").read_text("utf-8"))
+    run("check two_phase_commit -m ci --snapshot counts.txt --update-snapshot")
     assert b"\r" not in Path("counts.txt").read_bytes()
 
 

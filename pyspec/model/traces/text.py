@@ -73,7 +73,7 @@ def _list_rows(trace: TraceData) -> Iterator[StepRow]:
             title = list_run_lines(instance, action, before, step)
             if message := message_of(list(step.args)):
                 title.insert(1, f"    receives {show(message)}")
-        elif not news and not instead:
+        elif not news and not instead and before is not None:
             news = ["(nothing changes)"]
         news = [*forgeries.get(number, ()), *news]
         indent = "    " if action else "  "
