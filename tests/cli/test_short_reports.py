@@ -3,6 +3,7 @@
 import pytest
 
 from pyspec.base.scope import CheckedClaim, SkippedClaim, VerdictScope
+from pyspec.run.reports import story
 from pyspec.run.reports.scope import write_scope
 from pyspec.run.reports.text import Transcript
 
@@ -83,3 +84,11 @@ def test_refine_of_a_specification_names_the_commands_that_were_meant(pyspec_com
     assert done.code == 2
     assert "paxos is a specification, not a test" in done.err
     assert "pyspec refine campaign NAME" in done.err
+
+
+@pytest.mark.parametrize(("chance", "is_shown"), [(1e-6, False), (1e-2, True)])
+def test_a_real_risk_of_a_collision_is_shown(check, chance, is_shown):
+    lines = []
+    story.write_opening(Transcript(lines.append), check("-m ci --json").json | {"collision_probability": chance})
+    (note,) = [line for line in lines if "collision" in line]
+    assert (note.brief is None) == is_shown

@@ -42,6 +42,8 @@ ROUTINE_NOTES = (
     "probability of a fingerprint",
     "the search went on",
 )
+#: The chance of a fingerprint collision from which even a short report has its notes.
+NOTABLE_RISK = 1e-4
 STOPS = {
     "time": "the time budget (--max-seconds) ran out",
     "states": "the state budget (--max-states) ran out",
@@ -395,7 +397,8 @@ def write_opening(out: Printer, report: Report) -> None:
     is_clean = _is_clean_pass(report)
     for note in [*reductions(report), *report.get("notes", [])]:
         line = wrap(Line(f"  {note}", "dim"))
-        out.print(abridge(line) if note.startswith(ROUTINE_NOTES) else line)
+        is_routine = note.startswith(ROUTINE_NOTES) and report["collision_probability"] < NOTABLE_RISK
+        out.print(abridge(line) if is_routine else line)
     if not is_clean:
         _write_verdicts(out, report)
     counts_met = [line["met"] and isinstance(line["expected"], int) for line in report["expectations"]]
