@@ -60,3 +60,10 @@ def test_only_the_line_of_skipped_claims_names_it(pyspec_command, command):
     assert [line for line in done.out.splitlines() if "vain" in line] == [
         "  skipped: vain (true by the settings alone)"
     ]
+
+
+@pytest.mark.solver
+def test_a_proof_ends_with_the_named_property_that_was_not_put_to_the_test(pyspec_command):
+    text = COUNTER + "flaw boasts violates vain\ninvariant vain: boasts implies n != 2\ninvariant low: n < 4\n"
+    done = pyspec_command("prove spec.pspec --property vain --property small --no-search", text)
+    assert done.out.splitlines()[-1].endswith("; not vain, which is true by the settings alone")

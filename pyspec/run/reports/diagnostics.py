@@ -176,7 +176,7 @@ def _write_remedies(remedies: Sequence[Remedy]) -> Iterator[Line]:
         places[remedy.file, remedy.model].append(remedy.line)
     for (file, model), lines in places.items():
         place = f"model {model}" if model not in ("", NO_MODEL) else shown(file) if file else "the file"
-        yield Line(f"To settle this, add to {plain(place)}:", "bold")
+        yield Line(f"Repair the cause. Only if it is as you meant it, add to {plain(place)}:", "bold")
         for line in [f"model ci: {', '.join(lines)}"] if model == NO_MODEL else lines:
             yield Line(f"    {plain(line)}")
 

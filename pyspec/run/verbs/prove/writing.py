@@ -370,5 +370,8 @@ def _describe_pass(report: ProofReport) -> tuple[str, str]:
         what = "every law" if laws else "every invariant, lemma and step property"
         if live := [prop["name"] for prop in report["properties"] if prop["kind"] == "liveness"]:
             what += f", and liveness {name_first(live, 40)}"
+    scope = VerdictScope.from_json(report)
+    if scope.settled and any(omission.reason == NOT_NAMED for omission in scope.skipped):  # so these were named
+        what += f"; not {name_first(sorted(scope.settled), 40)}, which is {SETTLED}"
     lead = "PROVED for" if report["verdict"] == "proved" else "INDUCTIVE at"
     return f"{lead} {_name_setting(report)}: {what}", "bold green"
