@@ -12,7 +12,7 @@ from pyspec.ext.blocks import DIAGRAM_OPTIONS, FLAGS, Block, BlockError
 from tests.draw.scenario_specs import POLL, draw_scenario
 
 #: These say which files to write, or how to report. A block is one image, whose file the generator chooses.
-ABOUT_FILES = {"output", "format", "all", "witness", "check", "json"}
+ABOUT_FILES = {"output", "format", "all", "witness", "check", "json", "verbose"}
 
 
 def test_every_option_of_the_command_is_one_of_a_block(tmp_path: Path) -> None:

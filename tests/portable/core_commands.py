@@ -117,7 +117,7 @@ def follow(page: str) -> None:
 
 
 def test_the_example_of_the_readme() -> None:
-    follow((home() / "README.md").read_text("utf-8").split("\n## An example")[1].split("\n## ")[0])
+    follow((home() / "README.md").read_text("utf-8").partition("```sh")[0])
     assert "time_out" in Path("lock.svg").read_text("utf-8")
 
 
