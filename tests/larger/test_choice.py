@@ -154,14 +154,11 @@ def test_a_role_with_only_its_own_restart_gets_no_other_crash(check, edit, code)
 
 
 @pytest.mark.parametrize("text", [FORGETS, ASSERTS], ids=["property", "error"])
-def test_the_printed_commands_draw_the_counterexample(check, text, tmp_path, monkeypatch, capsys):
+def test_the_printed_command_draws_the_counterexample(check, text, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    (line,) = (line for line in check(text, seed=3).text.splitlines() if "pyspec diagram" in line)
-    saving, drawing = (shlex.split(command)[1:] for command in line.split("; "))
-    assert main.guarded(saving[:-2]) == 1
-    saved = capsys.readouterr().out
-    (tmp_path / saving[-1]).write_text(saved)
-    assert json.loads(saved)["larger"]["seed"] == 3
+    report = check(text, seed=3, save_runs=True).text
+    drawing = shlex.split(report.partition("to draw it: pyspec ")[2].splitlines()[0])
+    assert json.loads((tmp_path / drawing[-1]).read_text())["larger"]["seed"] == 3
     assert main.guarded(drawing) == 0
     assert list(tmp_path.glob("*.svg"))
 
