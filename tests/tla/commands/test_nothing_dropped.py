@@ -61,7 +61,7 @@ def test_a_line_of_the_configuration(command: Command, line: str, code: int, sai
 def test_other_commands_report_the_same(command: Command, words: str) -> None:
     for line, code, said in [("Mots <- Wide", 2, "Mots"), ("Mots = 3", 3, "Mots"), ("Spare = 1", 0, "Spare = 1")]:
         write("M", DIAL, f"{BASIC}CONSTANT {line}")
-        done = command(words)
+        done = command(f"{words} --verbose")
         assert (done.code, said in done.out + done.err) == (code, True)
 
 
@@ -186,7 +186,7 @@ def test_a_proof_for_a_model_has_no_capacities(
 @pytest.mark.solver
 def test_a_proof_names_the_constraint_that_it_does_not_use(command: Command) -> None:
     write("M", DIAL, BASIC + "CONSTRAINT Low")
-    done = command("prove M.tla --threads 1 --no-search")
+    done = command("prove M.tla --threads 1 --no-search --verbose")
     assert (done.code, "skipped: CONSTRAINT Low" in done.out) == (0, True)
 
 
