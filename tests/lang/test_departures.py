@@ -347,7 +347,7 @@ def test_a_claim_that_is_left_out_is_excused_only_if_it_fails_anyway(tmp_path, w
         low = gate(need, "model ci: F = 1\n")
         if way == "mapping":
             low = low.replace("NEED", "MINE") + "refines p0 with NEED = MINE"
-        output = expect(code, *command, write_chain(tmp_path, *chain, low))
+        output = expect(code, *command, "--verbose", write_chain(tmp_path, *chain, low))
         assert ("knocks > 1 is false" if code else "roomy (it is false") in output
 
 
