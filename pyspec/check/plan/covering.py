@@ -134,7 +134,7 @@ class _Rival:
         spent = self._options.agree(_read_cpu() - self._cpu_of_others)
         self._has_had_turn = True
         self._due = None
-        # Each turn starts anew, so one that is sure to come is better taken now. Estimates tend to be low.
+        # A turn keeps nothing of the last, so one that is sure to come is better taken now. Estimates tend to be low.
         earned = max(spent, min(self._expected, TURN_FACTOR * spent))
         try:
             self._decided = self._attempts.decide(
