@@ -66,17 +66,17 @@ def test_commands(publish, show):
 
     def time_comment_edit(version):
         raft.write_text(f"{text}\n# {next(bounds)}\n")
-        return version.time_command(f"check {raft}")
+        return version.time_command(f"check {raft} -m ci")
 
-    def time_edit(version):
-        raft.write_text(f"{text}\ninvariant added: all s in Server: s.term != {next(bounds)}\n")
-        return version.time_command(f"check {raft}")
+    def time_edit(version, options="-m ci"):
+        raft.write_text(f"{text}\ninvariant added: all s in Server: s.commit <= len(s.log) * {next(bounds)}\n")
+        return version.time_command(f"check {raft} {options}")
 
     def time_action_edit(version):
         guard = "when mode == leader and len(log) < LENGTH"
         assert guard in text
         raft.write_text(text.replace(guard, f"{guard} and term != {next(bounds)}"))
-        return version.time_command(f"check {raft}")
+        return version.time_command(f"check {raft} -m ci")
 
     commit = "specs/two_phase_commit/two_phase_commit.pspec"
     machine = f"diagram {raft} --machine -o out.svg"
@@ -84,9 +84,10 @@ def test_commands(publish, show):
     show("--help", repeated("--help"))
     show("list", repeated("list"))
     show("check raft, unchanged", repeated(f"check {raft}"))
-    show("check raft, an edited comment", time_comment_edit)
-    show("check raft, an edited invariant", time_edit)
-    show("check raft, an edited action", time_action_edit)
+    show("check raft, an edited invariant", lambda version: time_edit(version, ""))
+    show("the same, -m ci", time_edit)
+    show("the same, an edited comment", time_comment_edit)
+    show("the same, an edited action", time_action_edit)
     show("diagram raft --machine", uncached(machine))
     show("the same, unchanged", repeated(machine))
     show("check two_phase_commit", uncached(f"check {commit}"))

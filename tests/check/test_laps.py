@@ -301,7 +301,7 @@ def test_the_doubt_shows_the_run_and_the_step_that_is_held_back():
         "       term: 3 -> 4",
         "       leader: Server1 -> Server2",
         "",
-        "  the bound holds back step 4",
+        "  the bound forbids step 4",
     ]
 
 

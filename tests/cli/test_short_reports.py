@@ -31,6 +31,37 @@ def test_a_pass_names_some_claims_and_counts_the_rest(check):
     assert lines[-1].startswith("holds: every property")
 
 
+def test_a_pass_names_the_other_models(check):
+    assert check("").out.splitlines()[-1].endswith("in all 3 states of the model, and in model low")
+
+
+def test_a_pass_names_the_bounds_that_it_raised(pyspec_command):
+    text = "protocol p\nbound TOP: int = 2\nvar x: 0..TOP = 0\naction up:\n    when x < TOP\n    x += 1\n"
+    text += "step grows: x' >= x\nmodel ci: TOP = 2\n"
+    assert pyspec_command("check spec.pspec --engine python", text).out.endswith(", and with TOP = 3..4\n")
+
+
+def test_a_long_repetition_of_a_step_is_shown_once(pyspec_command):
+    text = "protocol p\nvar x: 0..40 = 0\naction up: x += 1\ninvariant low: x < 30\n"
+    out = pyspec_command("check spec.pspec --engine python", text).out
+    assert "  30  up, 30 times (from step 1)\n        x: 0 -> 30\n" in out
+
+
+def test_an_unfinished_search_counts_what_it_left_and_offers_more_states(check):
+    out = check("-m ci --max-states 1").out
+    assert CLAIMS[-1] not in out
+    assert "run with: --max-states 10 " in out
+    assert CLAIMS[-1] in check("-m ci --max-states 1 --verbose").out
+
+
+def test_a_doubt_of_several_models_is_shown_once(pyspec_command):
+    out = pyspec_command("check spec.pspec --engine python", COUNTER + "invariant odd: x == 9 implies x < 2\n").out
+    assert out.count("unknown U0801") == 1
+    assert "add to each of the models ci, low:\n    skip odd\n" in out
+    assert "holds" not in out
+    assert out.endswith("unknown: there is doubt about odd (U0801)\n")
+
+
 def test_verbose_lists_all(check):
     out = check("-m ci --verbose").out
     assert all(name in out for name in CLAIMS)
@@ -72,7 +103,7 @@ def test_a_proof_leaves_out_what_every_proof_says(pyspec_command):
     text += "invariant small: x <= 1\nmodel ci: Node = 1\n"
     assert pyspec_command("prove spec.pspec --no-search --jobs 1", text).out.splitlines() == [
         "p, any size",
-        "  checked: small, evaluation (inductive)",
+        "  checked: small, no run-time error (inductive)",
         "  assumed: assumption some",
         "PROVED for any size: every invariant, lemma and step property",
     ]

@@ -263,7 +263,7 @@ def test_a_view_says_what_it_costs_and_its_pass_skips_what_it_hides(tmp_path: Pa
     view = next(item for item in check(tmp_path, text)[0]["growth"]["suggestions"] if item["kind"] == "view")
     assert "overflow" in view["why"]
     report, printed = check(tmp_path, f"{text}    {view['line']}\n")
-    assert report["verdict"] == "holds" and "checked: small, evaluation" not in printed
+    assert report["verdict"] == "holds" and "checked: small, no run-time error" not in printed
     assert [(item["claim"], item["excused"]) for item in report["skipped"]] == [
         ("evaluation of what the view hides, such as sent", True)
     ]

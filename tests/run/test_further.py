@@ -145,7 +145,7 @@ def test_a_sampled_model_passes_and_says_so(check, little_work, engine):
     result = check(write_grid(""), engine)
     assert result.ok
     assert [row["verdict"] for row in result.to_json()["further"]] == ["no violation"]
-    assert result.text.splitlines()[-1].endswith("and in samples of 1 other model")
+    assert result.text.splitlines()[-1].endswith("and in a sample of model deep")
 
 
 @pytest.mark.compiler

@@ -49,7 +49,7 @@ def test_a_clean_pass_lists_its_claims_in_the_type_the_json_and_one_line(write):
         {"claim": name, "evidence": "exhaustive", "extent": "21 states, with TOP = 20"}
         for name in ("on_ladder", "evaluation")
     ]
-    assert "  checked: on_ladder, evaluation (exhaustive)" in result.text.splitlines()
+    assert "  checked: on_ladder, no run-time error (exhaustive)" in result.text.splitlines()
     assert pyspec.load(write(SAFE)).check(engine="python").checked == result.checked
     assert check(write(SAFE)).scope == result.scope  # from the cache
 

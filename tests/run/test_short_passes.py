@@ -57,7 +57,7 @@ def test_the_evidence_leaves_the_count_to_the_verdict(tmp_path, setting, evidenc
     text += f"invariant dim: all l in Lamp: l.level < 2\nmodel ci: Lamp = 1    {setting}\n"
     (tmp_path / "lamp.pspec").write_text(text)
     result = run.check(tmp_path / "lamp.pspec", engine="python")
-    assert f"  checked: dim, evaluation {evidence}" in result.text.splitlines()
+    assert f"  checked: dim, no run-time error {evidence}" in result.text.splitlines()
     assert all(" states" in claim.extent for claim in result.checked)
 
 

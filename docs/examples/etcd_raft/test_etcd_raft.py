@@ -4,9 +4,11 @@ import pyspec
 from pyspec.codecheck.processes import Command
 
 SETTINGS = {"BATCH": 1000, "PIECES": True, "CHECK_QUORUM": True, "LATE_TERMS": True, "STORED_COMMIT": True}
+# To entries that it has already committed, a follower replies with its commit index, as if a heartbeat had followed.
+THEN = ["advance_commit", "client_request", "on_Append"]
 
 
-@pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], **SETTINGS)
+@pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], then=THEN, **SETTINGS)
 class TestEtcdRaft:
     start = Command("./node")
     committed = 0  # the highest commit index of this run

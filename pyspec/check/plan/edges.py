@@ -172,7 +172,7 @@ def doubt_endless_runs(ledger: SearchLedger) -> None:
         if run is not None:
             earlier = tuple(warning for warning in ledger.result.warnings if warning.claim == prop.name)
             ledger.revise(replace(prop, beyond_bounds=BeyondBounds("fails", run.bounds)))
-            ledger.state(warnings=(*earlier, _doubt_pass(ledger.instance, prop, run, "holds, but")))
+            ledger.state(warnings=(*earlier, _doubt_pass(ledger.instance, prop, run, "may hold only because of")))
 
 
 def list_endless_runs(instance: Instance, effort: int) -> Iterator[Diagnostic]:
@@ -181,19 +181,19 @@ def list_endless_runs(instance: Instance, effort: int) -> Iterator[Diagnostic]:
     finder = LapFinder(instance)
     for prop in claims if finder.bounds else ():
         if run := finder.find(prop.name, effort // len(claims)):
-            yield _doubt_pass(instance, prop, run, "has no counterexample so far, but")
+            yield _doubt_pass(instance, prop, run, "may lack a counterexample only because of")
 
 
 def _doubt_pass(instance: Instance, prop: PropertyResult | Property, run: EndlessRun, verdict: str) -> Diagnostic:
     values = ", ".join(f"{name} = {list_raisable(instance)[name]}" for name in run.bounds)
-    message = f"liveness {prop.name} {verdict} the bound {values} ends a fair run that makes no progress"
+    message = f"liveness {prop.name} {verdict} the bound {values}, which ends this fair run without progress"
     lap = f"steps {run.lap_start + 1} to {run.lap_end}" if run.lap_end - run.lap_start > 1 else f"step {run.lap_end}"
     remedy = Remedy(f"keep {', '.join(run.bounds)}", model=instance.model.name)
     lines = [
-        f"if real runs do stop there, add `{remedy.line}` to the model",
+        f"it looks like a livelock; if real runs do stop at the bound, add `{remedy.line}` to the model",
         trace_text(run.trace).rstrip(),
         "",
-        f"  the bound holds back step {run.held_back}",
+        f"  the bound forbids step {run.held_back}",
         f"  without it, {lap} can be repeated with higher numbers",
     ]
     return Diagnostic(ENDED_BY_BOUND, message, prop.span, "\n".join(lines), "unknown", claim=prop.name, remedy=remedy)

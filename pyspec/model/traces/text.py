@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import textwrap
 from collections.abc import Callable, Container, Iterator
-from itertools import pairwise, takewhile
+from itertools import groupby, pairwise, takewhile
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.origin import Origin
@@ -27,10 +27,11 @@ if TYPE_CHECKING:
 
 LONG = 60  # characters of an old and a new value side by side
 WIDTH = 120  # columns of a line of prose
+MOST_REPEATS = 10  # of one step in a row, which are each shown
 
 
 def trace_text(trace: TraceData) -> str:
-    """Numbered steps; the initial state in full, then only what changes. Consecutive ticks are shown as one."""
+    """Numbered steps; the initial state in full, then only what changes. Long repetitions are shown as one step."""
     width = len(str(len(trace.steps)))
     lines = list(_describe_flaws(trace.instance.spec, trace.instance.flaws)) if trace.instance else []
     if trace.instance and (ticks := trace.instance.ticks_per_unit) > 1:
@@ -54,10 +55,10 @@ def _list_rows(trace: TraceData) -> Iterator[StepRow]:
     hidden = trace.hidden | controls  # the lines of the steps show where each process is
     instead = origin.replace_states(trace) if origin else None
     forgeries = _list_forgeries(trace)
-    for first, number in group_ticks(trace):
+    for first, number in group_repeats(trace):
         step = trace.steps[number]
-        ticks = f"tick, {number - first + 1:,} times (from step {first})"
-        title = [label(trace, step, before) if number == first else ticks]
+        times = f", {number - first + 1:,} times (from step {first})" if number > first else ""
+        title = [label(trace, step, before) + times]
         if step.state is None:
             news = ["... and here evaluation fails"]
         elif instead:
@@ -113,21 +114,32 @@ def _describe_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[str]:
                 yield from (f"      {line}" for line in difference)
 
 
-def group_ticks(trace: TraceData) -> Iterator[tuple[int, int]]:
-    """The first and last number of each run of ticks, and of each other step. No run spans the start of the loop."""
-    first = 0
-    for number in range(len(trace.steps)):
-        if number == trace.loop_start or not (_is_tick(trace, number) and _is_tick(trace, number + 1)):
-            yield first, number
-            first = number + 1
+def group_repeats(trace: TraceData) -> Iterator[tuple[int, int]]:
+    """The first and last number of each run of ticks or long repetition, and of each other step.
+
+    No group spans the start of the loop, or has the step at which evaluation fails.
+    """
+
+    def identify(number: int) -> object:
+        step = trace.steps[number]
+        return step.action, step.args, step.state is None, trace.loop_start is not None and number > trace.loop_start
+
+    for _, group in groupby(range(len(trace.steps)), identify):
+        numbers = list(group)
+        if _can_fold(trace, trace.steps[numbers[0]], len(numbers)):
+            yield numbers[0], numbers[-1]
+        else:
+            yield from zip(numbers, numbers, strict=True)
 
 
-def _is_tick(trace: TraceData, number: int) -> bool:
-    if trace.instance is None or number >= len(trace.steps):
+def _can_fold(trace: TraceData, step: Step, times: int) -> bool:
+    """Steps with the same arguments still differ in the messages that they send or take, or in what a process reads."""
+    if trace.instance is None or step.action is None:
         return False
-    step = trace.steps[number]
-    ticks = [action.name for action in trace.instance.spec.actions if action.timing == "tick"]
-    return step.state is not None and step.action in ticks
+    spec = trace.instance.spec
+    if any(action.name == step.action and action.timing == "tick" for action in spec.actions):
+        return True
+    return times > MOST_REPEATS and not (spec.messages or spec.processes or spec.origin)
 
 
 def show_in(spec: core.Spec, value: Value, of: ty.Type | None) -> str:

@@ -162,11 +162,22 @@ def rendered(diagnostics: Iterable[Diagnostic], given: Mapping[str, str] | None 
     """The first `MOST_SHOWN` diagnostics in source order. `given` maps file names to texts that are not on disk."""
     lines = SourceLines(given)
     found = sorted(diagnostics, key=lambda d: (d.span.file, d.span.line, d.span.column))
-    for diagnostic in found[:MOST_SHOWN]:
+    distinct = list(_omit_repeated_doubts(found))
+    for diagnostic in distinct[:MOST_SHOWN]:
         yield from lines_of(diagnostic, lines)
-    if len(found) > MOST_SHOWN:
-        yield Line(f"... and {len(found) - MOST_SHOWN:,} more", "bold")
+    if len(distinct) > MOST_SHOWN:
+        yield Line(f"... and {len(distinct) - MOST_SHOWN:,} more", "bold")
     yield from _write_remedies([diagnostic.remedy for diagnostic in found if diagnostic.remedy])
+
+
+def _omit_repeated_doubts(diagnostics: Iterable[Diagnostic]) -> Iterator[Diagnostic]:
+    """A doubt that several models raise is shown for the first. Its remedy names them all."""
+    first_model: dict[object, str] = {}
+    for diagnostic in diagnostics:
+        remedy = diagnostic.remedy
+        doubt = (diagnostic.code, diagnostic.span, remedy and remedy.line)
+        if remedy is None or first_model.setdefault(doubt, remedy.model) == remedy.model:
+            yield diagnostic
 
 
 def _write_remedies(remedies: Sequence[Remedy]) -> Iterator[Line]:
@@ -174,10 +185,16 @@ def _write_remedies(remedies: Sequence[Remedy]) -> Iterator[Line]:
     places: dict[tuple[str, str], list[str]] = defaultdict(list)
     for remedy in dict.fromkeys(remedies):
         places[remedy.file, remedy.model].append(remedy.line)
-    for (file, model), lines in places.items():
-        place = f"model {model}" if model not in ("", NO_MODEL) else shown(file) if file else "the file"
+    alike: dict[tuple[str, tuple[str, ...], bool], list[str]] = defaultdict(list)
+    for (file, model), needed in places.items():
+        alike[file, tuple(needed), model in ("", NO_MODEL)].append(model)
+    for (file, lines, is_for_file), models in alike.items():
+        if is_for_file:
+            place = shown(file) if file else "the file"
+        else:
+            place = f"each of the models {', '.join(models)}" if len(models) > 1 else f"model {models[0]}"
         yield Line(f"Repair the cause. Only if it is as you meant it, add to {plain(place)}:", "bold")
-        for line in [f"model ci: {', '.join(lines)}"] if model == NO_MODEL else lines:
+        for line in [f"model ci: {', '.join(lines)}"] if NO_MODEL in models else lines:
             yield Line(f"    {plain(line)}")
 
 

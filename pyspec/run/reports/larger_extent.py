@@ -42,17 +42,24 @@ def count_models(evidence: Sequence[Evidence]) -> str:
 
 
 def _describe_models(models: Sequence[LargerModelReport]) -> str:
+    extent = f"{plural(sum(model['distinct'] for model in models), 'state')} of {plural(len(models), 'larger model')}"
+    if sizes := describe_sizes(models):
+        extent += f", {sizes}"
+    return f"{extent}; no limit" if any(model["drops_limit"] for model in models) else extent
+
+
+def describe_sizes(models: Sequence[LargerModelReport]) -> str:
+    """As in `with Node = 3..4`. Empty if they change no size."""
     values: dict[str, set[int]] = defaultdict(set)
     for model in models:
         for name, value in model["sizes"].items():
             values[name].add(value)
     ranges = ", ".join(f"{name} = {_write_range(taken)}" for name, taken in sorted(values.items()))
-    extent = f"{plural(sum(model['distinct'] for model in models), 'state')} of {plural(len(models), 'larger model')}"
-    if ranges:
-        changing_all = {tuple(model["sizes"].items()) for model in models if len(model["sizes"]) == len(values)}
-        is_whole = len(changing_all) == math.prod(map(len, values.values()))
-        extent += f", with {ranges}" if is_whole else f", with some combinations of {ranges}"
-    return f"{extent}; no limit" if any(model["drops_limit"] for model in models) else extent
+    if not ranges:
+        return ""
+    changing_all = {tuple(model["sizes"].items()) for model in models if len(model["sizes"]) == len(values)}
+    is_whole = len(changing_all) == math.prod(map(len, values.values()))
+    return f"with {ranges}" if is_whole else f"with some combinations of {ranges}"
 
 
 def _write_range(values: set[int]) -> str:

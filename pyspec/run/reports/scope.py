@@ -13,12 +13,12 @@ from pyspec.run.reports.outcomes import Json, suite_of
 from pyspec.run.reports.text import WIDTH, Line, Printer, abridge, name_within, plain, wrap
 
 MAX_NAMED = 3  # claims with the same evidence are counted beyond this, so that a clean pass stays short
-MAX_EXCUSED = 8  # of one reason; those that fail the run are all named
+MAX_SKIPPED = 8  # of one reason, which are all named however long the line gets
 SEE_MORE = "; see --verbose"
 BRIEF_COLUMNS = WIDTH - len("  checked: ") - len(SEE_MORE)
 MOST_WHOLE = 3  # lines of the three lists, which a short report leaves as they are
 #: The kinds of properties that only support the guarantees, with the nouns by which a pass counts them.
-AUXILIARY = {"lemma": "lemma", "reachable": "goal"}
+AUXILIARY = {"lemma": "lemma", "reachable": "reachability check"}
 
 
 def write_scope(
@@ -35,6 +35,7 @@ def write_scope(
     `kinds` has the kind of each property, for a result without a table of them. Its guarantees are then all named.
     A short report leaves out the `routine` assumptions.
     """
+    scope = reword(scope, "evaluation", "no run-time error")
     lines = [wrap(plain(line)) for line in _describe_checked(scope.checked, constants, kinds)]
     for assumption in scope.assumed:
         line = wrap(plain(f"  assumed: {assumption}"))
@@ -45,9 +46,19 @@ def write_scope(
         notable = replace(scope, assumed=tuple(one for one in scope.assumed if one not in routine))
         lines = [abridge(lines[0], *_sum_up(notable, kinds or {})), *map(abridge, lines[1:])]
     for reason, claims in _group_by_reason(scope.unexcused).items():
-        lines.append(wrap(Line(plain(f"  SKIPPED: {', '.join(claims)} ({reason})"), "bold yellow")))
+        whole, brief = (
+            wrap(Line(plain(f"  SKIPPED: {names} ({reason})"), "bold yellow"))
+            for names in (", ".join(claims), _name_some(claims, reason))
+        )
+        lines.append(abridge(whole, brief))
     for line in lines:
         out.print(line)
+
+
+def reword(scope: VerdictScope, claim: str, words: str) -> VerdictScope:
+    """Puts a claim that nobody has written into words. Under its name it would look like a property of the file."""
+    checked = (replace(one, claim=words) if one.claim == claim else one for one in scope.checked)
+    return replace(scope, checked=tuple(checked))
 
 
 def _group_by_reason(skipped: Iterable[SkippedClaim]) -> dict[str, list[str]]:
@@ -132,7 +143,7 @@ def _describe_evidence(evidence: str, extent: str, heading: str) -> str:
 
 
 def _name_some(claims: Sequence[str], reason: str) -> str:
-    if len(claims) <= MAX_EXCUSED:
+    if len(claims) <= MAX_SKIPPED:
         return ", ".join(claims)
     return name_within(claims, WIDTH - len(f"  skipped:  ({reason})"))
 

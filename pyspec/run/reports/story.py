@@ -9,9 +9,8 @@ from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.doubts import list_doubts
-from pyspec.run.reports.further import is_of_further_model, list_rows
+from pyspec.run.reports.further import is_of_further_model, list_rows, name_other_models
 from pyspec.run.reports.larger import explain_finding, get_finding
-from pyspec.run.reports.larger_extent import count_models
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.report import exit_code, never_fired, violated_traces
@@ -234,7 +233,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         return Line(f"unknown: no violation{other} in {plural(report['distinct'], 'state')}; no proof", "bold yellow")
     if code == exits.BUDGET and not report["stopped_by"] and (doubts := list_doubts(report)):
         codes = ", ".join(dict.fromkeys(doubt["code"] for doubt in doubts))
-        return Line(f"unknown: no pass while there is doubt ({codes}){cached}", "bold yellow")
+        claims = name_within(list(dict.fromkeys(doubt.get("claim", "the result") for doubt in doubts)), LAST_NAMES)
+        return Line(f"unknown: there is doubt about {plain(claims)} ({codes}){cached}", "bold yellow")
     if code == exits.BUDGET and not report["stopped_by"] and (omitted := of_omissions(report)):
         parts = plural(len(omitted), "part")
         return Line(f"unknown: no violation was found, but {parts} of the model went unchecked{cached}", "bold yellow")
@@ -275,10 +275,8 @@ def conclusion(report: Report, *, strict: bool) -> Line:
     if not report["properties"]:
         return Line(f"holds: there is no property to violate, in {what} of the model{scope}{cached}", "bold green")
     which = _name_checked(report)
-    is_hunted = "larger" in report and not report["larger"]["notes"]  # a note tells of a violation
-    others = [*report.get("further", ()), *(report["larger"]["sampled"] if is_hunted else ())]
-    if others:
-        scope += f", and in {count_models([model['evidence'] for model in others])}"
+    if others := name_other_models(report):
+        scope += f", and {others}"
     return Line(f"holds: {which}, in {what} of the model{scope}{cached}", "bold green")
 
 
@@ -360,6 +358,7 @@ def _write_verdicts(out: Printer, report: Report) -> None:
     undecided = {claim.claim for claim in VerdictScope.from_json(report).unexcused}
     repeated = [p for p in report["properties"] if p["verdict"] == "incomplete" and p["name"] in undecided]
     found = get_finding(report)
+    held = [prop for prop in list_unsettled(report) if prop["verdict"] == "holds" and not report.get("asked")]
     for prop in list_unsettled(report):
         # What holds here may be false in the model of a hunt's counterexample.
         if (len(repeated) > MAX_NAMED and prop in repeated) or (found and prop["verdict"] == "holds"):
@@ -367,6 +366,7 @@ def _write_verdicts(out: Printer, report: Report) -> None:
         place = _name_failing_model(report) if found and prop == found["property"] else ""
         line = wrap(Line.assemble(property_line(prop, width, report["file"]), place))
         is_counted = "runs" in report or _has_violation(report)  # random runs decide nothing but a violation
+        is_counted |= len(held) > MAX_NAMED and prop in held  # by the line `checked`
         out.print(abridge(line) if is_counted and prop["verdict"] != "violated" else line)
 
 

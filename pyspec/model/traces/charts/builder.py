@@ -19,7 +19,7 @@ from pyspec.model.traces.charts.flights import Flights, Message
 from pyspec.model.traces.charts.parties import GLOBAL, Parties, action_text, actors, nodes, parties
 from pyspec.model.traces.interleaving import list_run_notes
 from pyspec.model.traces.steps import Step, TraceData
-from pyspec.model.traces.text import changes, group_ticks, label, message_of
+from pyspec.model.traces.text import changes, group_repeats, label, message_of
 
 
 class ChartBuilder:
@@ -49,9 +49,9 @@ class ChartBuilder:
         steps = self.trace.steps
         self.flights.begin(steps[0].state)
         drafts = [*self._start(steps[0].state, first)]
-        for start, end in list(group_ticks(self.trace))[1:]:
+        for start, end in list(group_repeats(self.trace))[1:]:
             for row in self._rows(end, steps[start - 1], steps[end]):
-                drafts.append(row if start == end else replace(row, text=f"tick, {end - start + 1:,} times"))
+                drafts.append(row if start == end else replace(row, text=f"{row.text}, {end - start + 1:,} times"))
         rows = list(_mark_overtaken(map(self._with_sends, drafts)))
         verdict: tuple[str, ...] = ()
         if self.trace.failing is not None:

@@ -13,7 +13,7 @@ from pyspec.base.scope import SkippedClaim, VerdictScope
 from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import RunResult
 from pyspec.run.reports.schema import DiagnosticReport
-from pyspec.run.reports.scope import write_scope
+from pyspec.run.reports.scope import reword, write_scope
 from pyspec.run.reports.text import Line, Printer, plain
 from pyspec.run.search.source import source_of
 from pyspec.run.search.warnings import seek_warnings
@@ -132,9 +132,8 @@ def write_lists(
     from pyspec.prove.conditions.coverage import is_routine
 
     proved = tuple(claim for claim in scope.checked if claim.evidence != "bounded" or claim.claim in searched)
-    write_scope(
-        out, replace(scope, checked=proved), setting, kinds=kinds, routine=set(filter(is_routine, scope.assumed))
-    )
+    scope = reword(replace(scope, checked=proved), "capacities", "no overflow")
+    write_scope(out, scope, setting, kinds=kinds, routine=set(filter(is_routine, scope.assumed)))
 
 
 def write_wrapped(out: Printer, text: str, style: str = "") -> None:
