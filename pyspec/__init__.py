@@ -38,7 +38,7 @@ def load(
     """Loads one model of a specification: from a file, from the library by name ("raft"), or from a text.
 
     `overrides` are sizes, constants and budgets by name: `load("raft", Server=5, crashes=1)`. Raises SpecError with
-    every error that was found. A TLA+ module also takes `config` and `libraries`: see docs/tla-support.md.
+    every error that was found. A TLA+ module also takes `config` and `libraries`: see docs/dev/tla.md.
     """
     from functools import partial
     from pathlib import Path

@@ -1,4 +1,4 @@
-"""The calls that differ between operating systems. docs/install.md says what works where.
+"""The calls that differ between operating systems. docs/dev/platforms.md says what works where.
 
 A function here asks whether Python has the POSIX call that it wants, and otherwise does without. Only the calls into
 Windows itself depend on `sys.platform`. So a Python on Linux from which the POSIX names were removed takes nearly the

@@ -13,7 +13,7 @@ from pyspec.check.walker import WalkError
 from pyspec.explorer.choice import Choice
 from pyspec.explorer.named_steps import Fact, NamedStep
 
-#: The format version (docs/formats.md). A link without `v=` has version 1.
+#: The format version (docs/dev/formats.md). A link without `v=` has version 1.
 FORM = 3
 MOST_BYTES = 64 << 20  # of an unpacked run
 

@@ -48,9 +48,7 @@ def confirm_proof(
             proved = {prop.name for prop in second.properties if prop.fate == "proved"}
             fates = (prop if prop.name in proved else replace(prop, fate="undecided") for prop in proof.properties)
             proof = replace(proof, properties=tuple(fates))
-            advice = (
-                "prove it for any size" if instance else 'see "Proofs and refinement" in docs/processes-and-timers.md'
-            )
+            advice = "prove it for any size" if instance else 'see "Proofs and refinement" in docs/dev/time.md'
             skipped.append(SkippedClaim("the runs between ticks", gaps.explain(advice)))
     if not all(omission.excused for omission in skipped):
         proof = replace(proof, verdict="undecided")

@@ -1,8 +1,19 @@
-"""The commands of pyspec as functions: one for each command that gives a verdict. docs/python.md lists them.
+"""The commands of pyspec as functions: one for each command that gives a verdict. docs/python.md has examples.
 
 Each returns a frozen `Result`: `ok` is true exactly if the command exits with 0, `to_json()` is its JSON and `str()`
 its text. An invalid specification gives a result that is not `ok`; an invalid argument raises `UsageError`. Nothing is
 printed, unless `on_line=print` asks for the text as it comes or `progress=True` for a progress line on a terminal.
+`campaign`, `exhaustive`, `guided` and `live` report their progress to `on_progress=print`.
+
+Most functions are named after their commands: `verify`, `check`, `flaws`, `diff`, `prove`, `mutate`, `simulate`, `tlc`,
+`observe`, `export`, `refine` and `merge`. These are the others:
+
+- `pyspec trace`: `validate`, `linearizable` and `transactions`.
+- `pyspec refine`: `maelstrom`, `campaign`, `exhaustive`, `guided` and `live`; `plant_mutants` for `mutants`, and
+  `mutate_core` for `mutate`.
+- `pyspec import` is `import_tla`, and `pyspec explore --site` is `site`.
+
+`--no-cache` is `cache=False`, and `memory=` is in bytes. The reports for CI and `--mpi` are not available.
 """
 
 from __future__ import annotations

@@ -116,7 +116,7 @@ def test_questions(folder: Path) -> None:
         assert "wrong:" in await call("explain", code="E0203")
         assert "did you mean E0203" in await call("explain", wrong=True, code="E02033")
         assert "Flaws" in (await call("language")).splitlines()
-        assert (await call("language", section="flaws")).startswith("### Flaws")
+        assert (await call("language", section="flaws")).startswith("# Flaws")
         assert "two_phase_commit" in await call("library")
         assert "\nprotocol raft\n" in "\n" + await call("library", name="raft")
 

@@ -184,7 +184,7 @@ def test_the_documented_git_hook(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
     subprocess.run(["git", "init", "-q"], check=True)
-    (script,) = re.findall(r"^#!/bin/sh\n[^`]*", (ROOT / "docs/checking-in-ci.md").read_text(), re.MULTILINE)
+    script = (ROOT / "docs/ci/pre-commit.sh").read_text()
     write({".git/hooks/pre-commit": script, "notes.txt": "text"})
     Path(".git/hooks/pre-commit").chmod(0o755)
     assert commit()

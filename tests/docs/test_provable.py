@@ -11,23 +11,26 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.lang import core, load_text
 from pyspec.prove.conditions.faults import without_crashes
 from pyspec.prove.conditions.obligations import Obligations
+from tests.docs import language
 from tests.repository import ROOT
 
 pytestmark = pytest.mark.solver
 
 _BLOCK = re.compile(r"^```([a-z-]*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 #: The page, the protocol and the reason.
-REFUSED = [("language", "example", "no proof for any size: a filtered sequence cannot be encoded")]
+REFUSED = [("actions", "printer", "no proof for any size: a filtered sequence cannot be encoded")]
 
 
 def list_examples() -> Iterator[tuple[str, core.Spec]]:
-    for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))):
-        for kind, text in _BLOCK.findall(page.read_text(encoding="utf-8")):
-            if kind == "pspec-decl" or text.startswith("protocol "):
+    for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")), ROOT / "docs" / "dev" / "time.md"):
+        for _, text in _BLOCK.findall(page.read_text(encoding="utf-8")):
+            if text.startswith("protocol "):
                 try:
-                    yield page.stem, load_text("protocol example\n" + text if kind == "pspec-decl" else text)
+                    yield page.stem, load_text(text)
                 except SpecError:  # it shows an error, or imports another file of its page
                     continue
+    for example in language.list_examples():
+        yield example.page, load_text(example.text)
 
 
 def list_reasons(spec: core.Spec) -> list[str]:

@@ -2,9 +2,12 @@
 
 import doctest
 import re
+import textwrap
 from pathlib import Path
 
 import pytest
+
+from pyspec import draw
 
 pytestmark = [pytest.mark.compiler, pytest.mark.processes]
 
@@ -18,10 +21,9 @@ def test_every_example_of_the_page_runs_as_shown(monkeypatch: pytest.MonkeyPatch
     assert tried > 15 and failed == 0
 
 
-def test_the_example_of_the_page_on_diagrams_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_example_of_drawing_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "specs").symlink_to(ROOT / "specs")
     monkeypatch.chdir(tmp_path)
-    page = (ROOT / "docs/diagrams.md").read_text(encoding="utf-8")
-    (example,) = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    exec(compile(example, "docs/diagrams.md", "exec"), {})
+    (example,) = re.findall(r"^    import pyspec\n.*?\n(?=\S)", draw.__doc__, re.DOTALL | re.MULTILINE)
+    exec(compile(textwrap.dedent(example), "pyspec.draw", "exec"), {})
     assert {path.suffix for path in tmp_path.iterdir() if path.is_file()} == {".svg", ".png", ".mmd", ".pdf"}

@@ -11,8 +11,8 @@ DOTTED = re.compile(r"(?<![\w./@-])(?:pyspec|impl|refinement)(?:\.[A-Za-z_]\w*)+
 IMPORT = re.compile(r"\bfrom ((?:pyspec|impl|refinement)(?:\.\w+)*) import (\([^)]*\)|\w[\w, ]*)")
 #: Files, and the placeholder of `pyspec.run.NAME`.
 NO_NAME = re.compile(r".*\.(md|py|pspec|json|toml|yml|xml|sarif|js|zip|html|NAME)")
-#: The first also names what is gone, and the others have names of Go and of VS Code's settings.
-OTHER_NAMES = {"changelog.md", "other-languages.md", "editors.md"}
+#: The first also names what is gone, and the other has names of Go.
+OTHER_NAMES = {"changelog.md", "other-languages.md"}
 PAGES = [
     path
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")), *sorted(ROOT.glob("docs/examples/**/*.py")))

@@ -98,7 +98,7 @@ def test_links_are_rewritten_for_the_site(tmp_path: Path) -> None:
     stage = Stage(tmp_path)
     page = ROOT / "docs" / "tutorial.md"
     for link, place in {
-        "language.md#types": "language.md#types",
+        "language/values.md#types": "language/values.md#types",
         "../specs/raft/raft.pspec": "protocols/raft.md",
         "../README.md": "index.md",
         "dev/": "dev/index.md",

@@ -1,4 +1,4 @@
-"""The examples of scenarios and of signed messages have the results that their pages state."""
+"""The examples of scenarios, signed messages and rotating leaders have the results that their pages state."""
 
 from __future__ import annotations
 
@@ -10,19 +10,12 @@ import pytest
 from pyspec import run
 from pyspec.lang import load_text
 from pyspec.lang.queries.lints import lint
+from tests.docs.language import PAGES, list_blocks
 from tests.library import library_path, library_spec
 from tests.repository import ROOT
 
-SCENARIOS = (ROOT / "docs" / "scenarios.md").read_text(encoding="utf-8")
-LANGUAGE = (ROOT / "docs" / "language.md").read_text(encoding="utf-8")
-
-
-def list_blocks(page: str) -> list[str]:
-    return re.findall(r"^```pspec[a-z-]*\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
-
-
-TOKENS, POLL = list_blocks(SCENARIOS)
-(CERTIFICATE,) = ("protocol example\n" + block for block in list_blocks(LANGUAGE) if "message Certificate" in block)
+TOKENS, POLL = list_blocks("scenarios", "pspec")
+(CERTIFICATE,) = (block for block in list_blocks("byzantine", "pspec") if "message Certificate" in block)
 
 
 def check(folder: Path, text: str, **options) -> run.CheckRun:
@@ -54,7 +47,7 @@ def test_the_late_write_is_refused_at_the_last_line(tmp_path: Path) -> None:
         ("is impossible with limit token < 2", {}, "unknown", 3, ""),
     ],
 )
-def test_the_table_of_results(tmp_path: Path, head, options, verdict, exit_code, shown) -> None:
+def test_the_results_of_a_scenario(tmp_path: Path, head, options, verdict, exit_code, shown) -> None:
     result = check(tmp_path, TOKENS.replace("is impossible unless no_fence", head), **options)
     assert (read_verdicts(result)["late_write"], result.exit_code) == (verdict, exit_code)
     assert shown in result.text
@@ -66,7 +59,7 @@ def test_the_scenario_with_lanes_holds(tmp_path: Path) -> None:
 
 @pytest.mark.library
 def test_the_listed_scenarios_are_in_the_library() -> None:
-    rows = re.findall(r"^\| `(\w+)` \| `(\w+)` \|", SCENARIOS.partition("## In the library")[2], re.MULTILINE)
+    rows = re.findall(r"^\| `(\w+)` \| `(\w+)` \|", PAGES["scenarios"].partition("## In the library")[2], re.MULTILINE)
     assert rows
     for name, scenario in rows:
         assert scenario in [known.name for known in library_spec(library_path(name)).scenarios]
@@ -81,3 +74,11 @@ def test_agreement_needs_the_signature(tmp_path: Path, signed: str, verdict: str
         tmp_path, text + "reachable decides: exists a in correct(Node): a.decided != none\n", engine="native"
     )
     assert read_verdicts(result) == {"agreement": verdict, "decides": "holds"}
+
+
+@pytest.mark.slow
+@pytest.mark.compiler
+def test_the_rotating_leaders_decide_unless_a_replica_is_stubborn() -> None:
+    result = run.check(ROOT / "docs" / "examples" / "rotation.pspec", model="ci", with_flaws=True)
+    assert result.ok, result.text
+    assert [flaw.verdict for flaw in result.flaws] == ["caught"]

@@ -7,7 +7,7 @@ import pytest
 
 from tests.installed.commands import BUNDLED, CHECKOUT, SITE_PACKAGES
 
-PATTERNS = ("README.md", "docs/*.md", "docs/dev/*.md")
+PATTERNS = ("README.md", "docs/*.md", "docs/language/*.md", "docs/dev/*.md")
 PAGES = sorted(str(page.relative_to(CHECKOUT)) for pattern in PATTERNS for page in CHECKOUT.glob(pattern))
 CODE = re.compile(r"^```.*?^```|`[^`\n]*`", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+)")

@@ -13,15 +13,11 @@ from hypothesis import strategies as st
 from pyspec.base.diagnostics import Diagnostic, SpecError
 from pyspec.lang import load_spec, load_text
 from tests import sweeps
+from tests.docs.language import list_examples
 
 pytestmark = pytest.mark.library
 
-ROOT = Path(__file__).resolve().parents[2]
-PAGE = (ROOT / "docs" / "language.md").read_text(encoding="utf-8")
-SPECS = [
-    *re.findall(r"^```pspec(?:-prelude)?\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL),
-    *("protocol x\n" + d for d in re.findall(r"^```pspec-decl\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)),
-]
+SPECS = [example.text for example in list_examples()]
 PIECES = re.findall(r"[A-Za-z_]+|\d+|\"[^\"\n]*\"|\n *|[^\w\s]+| +", "\n".join(SPECS))
 
 

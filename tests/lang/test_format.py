@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-import re
 from pathlib import Path
 
 import pytest
@@ -14,6 +13,7 @@ from pyspec.base.diagnostics import SpecError
 from pyspec.base.source import Source
 from pyspec.lang.text.format import format_text
 from pyspec.lang.text.parser import parse
+from tests.docs.language import list_blocks
 
 UGLY = '''protocol  x
 """doc
@@ -93,8 +93,7 @@ def test_what_cannot_be_read_is_refused() -> None:
         layout('protocol x\nvar y = "open\n')
 
 
-PAGE = (Path(__file__).parents[2] / "docs" / "language.md").read_text(encoding="utf-8")
-EXAMPLES = [UGLY, *re.findall(r"^```pspec(?:-prelude)?\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)]
+EXAMPLES = [UGLY, *(list_blocks(page, "pspec")[0] for page in ("actions", "values", "roles"))]
 
 
 def disturbed(text: str, draw: random.Random) -> str:

@@ -329,12 +329,19 @@ def test_a_mistake_has_a_code(old: str, new: str, code: str) -> None:
     assert raised.value.diagnostics[0].code == code
 
 
-@pytest.mark.parametrize("model", ["ci", "hasty", "untimed"])
-def test_the_example_of_the_manual(tmp_path: Path, model: str) -> None:
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("PATIENCE: int = 7", "PATIENCE: int = 6"),
+        ("role Leader:", "model paused: Leader = 1, Monitor = 1, pauses <= 1\nrole Leader:\n    may pause"),
+    ],
+    ids=["hasty", "paused"],
+)
+def test_the_monitor_of_the_manual_is_wrong_where_the_page_says_so(tmp_path: Path, old: str, new: str) -> None:
     page = (Path(__file__).parents[2] / "docs" / "timers.md").read_text(encoding="utf-8")
     text = page.partition("```pspec\n")[2].partition("```")[0]
-    result = run.check(save(tmp_path, text), model=model, engine="python", cache=False)
-    assert result.ok, result.text
+    result = run.check(save(tmp_path, text.replace(old, new)), engine="python", cache=False)
+    assert [failure.problem for failure in result.failures] == ["invariant accurate is violated"], result.text
 
 
 _ASKING = """protocol asking

@@ -1,7 +1,6 @@
 """Counterexamples explain a property in the words of the specification."""
 
 import re
-from pathlib import Path
 
 import pytest
 
@@ -14,12 +13,88 @@ from pyspec.model.interpreter.machine import Machine
 from pyspec.model.traces.explain import explain
 from pyspec.model.traces.printing import with_values
 
-MANUAL = (Path(__file__).resolve().parents[2] / "docs" / "language.md").read_text(encoding="utf-8")
-PRELUDE = re.search(r"```pspec-prelude\n(.*?)```", MANUAL, re.S)[1]
+PRELUDE = """protocol example
+
+const N: int = 3
+sort Client
+ordered sort Epoch
+enum Color: red, yellow, green
+type Term = 0..N
+record Entry(term: Term, value: Color)
+union Shape: Dot | Circle(radius: 0..N) | Box(width: 0..N, height: 0..N)
+
+var number: int = 0
+var color: Color = red
+var client: Client? = none
+var epoch: Epoch in Epoch
+var entry: Entry = Entry(term = 0, value = red)
+var shape: Shape = Dot
+var pair: (Term, bool) = (0, true)
+var clients: set[Client] = {}
+var waiting: bag[Client] = {}
+var queue: seq[Client] = []
+var scores: map[Client, 0..N] = {c: 0 for c in Client}
+var grid: map[(Client, Color), bool] = {(c, k): false for c in Client, k in Color}
+var leases: map[Client, Term?] = {}
+var entries: set[Entry] = {}
+
+def double(x: int) -> int: x + x
+
+role Server as self:
+    stable term: Term = 0
+    stable log: seq[Entry] = []
+    votes: set[Server] = {}
+"""
+#: Every form of expression, with the names of `PRELUDE`.
 EXAMPLES = [
-    line.split("#")[0].strip()
-    for block in re.findall(r"```pspec-expr\n(.*?)```", MANUAL, re.S)
-    for line in block.splitlines()
+    "number + 2 * number - 7 // 2 % 3",
+    "-number < 4",
+    "0 <= number < N",
+    "number in 1..N",
+    "(number > 1) == (color == red)",
+    "number == 0 or number == 1 and color == red implies color != green",
+    "number + 1 if color == red else number - 1",
+    "(entry.term, color) > (1, red) and entry <= Entry(N, green)",
+    "max(entries, key = term).value",
+    "min([3, number], key = double)",
+    "max(Server, key = term).log",
+    "Epoch[number % len(Epoch)] == epoch",
+    "clients | {c for c in Client if scores[c] > 1}",
+    "Client - clients",
+    "{c in Client where scores[c] == 0}",
+    "{scores[c] for c in clients}",
+    "{(a, b) for a in Client, b in clients if a != b}",
+    "clients <= Client and clients < Client | clients",
+    "{} == clients",
+    "waiting + bag(queue[0]) - bag(queue[1])",
+    "queue + [choose c in Client]",
+    "[scores[c] + 1 for c in queue if c in clients]",
+    "[i * i for i in 1..3]",
+    "queue[0] == queue[-1] and len(queue[1:]) == len(queue[:-1])",
+    "pair[0] + 1",
+    "grid[queue[0], red]",
+    "{c: N - scores[c] for c in Client}",
+    "{red: 1, yellow: 2, green: 3}[color]",
+    "update(scores, queue[0], 2)",
+    "entry.with(term = 2, value = green).term",
+    "shape is Box and shape.width == 1 or shape is not Box",
+    "client != none and scores[client] > 0",
+    "default(client, queue[0]) in clients",
+    "all a, b in Client: a != b implies scores[a] != scores[b]",
+    "exists a in clients, k in Color where a in queue: grid[a, k]",
+    "not exists c in Client: scores[c] > N",
+    "all (c, k) in {(c, k) for c in Client, k in Color}: not grid[c, k]",
+    "choose c in Client where scores[c] == max(scores[d] for d in Client)",
+    "choose any e in entries where e.term == max(f.term for f in entries): e.value",
+    "fold total = 0, c in queue: total + scores[c]",
+    "let top = max(values(scores)): {c in Client where scores[c] == top}",
+    "majority({s in Server where s.term == N})",
+    "count(c in Client where scores[c] > 1) + count(waiting, queue[0])",
+    "sum(scores[c] for c in Client) + sum(1..3)",
+    "{s in subsets(Client) where len(s) == 2}",
+    "flatten({a, b} for a, b in clients)",
+    "next(red) == yellow and index(green) == 2 and prev(epoch) < epoch",
+    "append(queue, first(queue)) == [last(queue)] + tail(queue)",
 ]
 
 
@@ -29,7 +104,7 @@ def bodies(texts):
     return [found[f"probe{i}"] for i in range(len(texts))]
 
 
-def test_every_example_of_the_manual_is_printed_in_its_own_words():
+def test_every_form_of_expression_is_printed_in_its_own_words():
     printed = [with_values(body, {}) for body in bodies(EXAMPLES)]
     for text, again in zip(EXAMPLES, printed, strict=True):
         assert set(re.findall(r"\w+", again)) <= {*re.findall(r"\w+", text), "where", "if"}

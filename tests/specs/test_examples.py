@@ -1,4 +1,4 @@
-"""Specifications from tlaplus/Examples, written from docs/language.md alone, have the right state counts.
+"""Specifications from tlaplus/Examples, written from the manual alone, have the right state counts.
 
 TLC's figures (distinct, generated, depth less one) are those that the repository's manifests publish. Where there are
 none the model is searched again by the plain Python below, which shares no code with pyspec.

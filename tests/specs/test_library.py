@@ -79,7 +79,7 @@ def test_a_name_without_its_folder_gets_a_hint() -> None:
 
 
 def test_modules_are_used() -> None:
-    manual = FOLDER.parent / "docs" / "processes.md"  # the services are for users' processes, as in its examples
+    manual = FOLDER.parent / "docs" / "processes.md"  # the services are for users' processes, as that page shows
     texts = [path.read_text() for path in (*SPECS, *MODULES, manual)]
     for module in MODULES:
         assert any(f"import lib.{module.stem}" in text for text in texts), f"no specification imports {module.stem}"

@@ -1,4 +1,4 @@
-"""The data inside records does not change without a new data version. See docs/formats.md for what to do."""
+"""The data inside records does not change without a new data version. See docs/dev/formats.md for what to do."""
 
 import json
 import lzma

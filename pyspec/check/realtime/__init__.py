@@ -1,4 +1,4 @@
-"""Makes a pass on ticks true of continuous time, or withdraws it. docs/processes-and-timers.md says for which runs.
+"""Makes a pass on ticks true of continuous time, or withdraws it. docs/dev/time.md says for which runs.
 
 `gaps.py` finds the reasons why ticks may miss such a run. If there are any, `pyspec.check.plan.between_ticks` and
 `pyspec.prove.realtime` decide the claims again in a *cover* (`covers.py`): a specification that has every such run, and

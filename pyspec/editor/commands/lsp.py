@@ -13,7 +13,14 @@ from pyspec.run.reports import exits
 def command() -> int:
     """Run the language server (LSP) on standard input and output.
 
-    Your editor starts it: see docs/editors.md. It needs the package pygls (the extra `editor`).
+    Your editor starts it: see docs/install.md. It needs the package pygls (the extra `editor`).
+
+    It offers errors with quick fixes, completion, hover, references, renaming and formatting. A code lens above each
+    model, property, flaw and law has its last verdict, and the actions check, prove, draw and explain. The last three,
+    and the check of a flaw, read the files on disk, so save first. Their output is deleted when the server exits.
+
+    The default model is checked while you type, for five seconds at most. The editor's option `check` changes that:
+    "saved" checks when a file is saved, and "asked" only on request.
     """
     try:
         from pyspec.editor.lsp.server import start

@@ -14,7 +14,9 @@ def command() -> int:
     """Run the Model Context Protocol server on standard input and output.
 
     Its tools check, prove and query specifications, and show the language reference. It reads files only in and below
-    the folder where it is started. Your assistant starts it: see docs/editors.md. It needs `pip install mcp`.
+    the folder where it is started. Your assistant starts it: see docs/install.md. It needs `pip install mcp`.
+
+    A search may take 30 seconds and a proof 60, which the client can raise to 600.
     """
     try:
         from pyspec.editor.mcp.server import start

@@ -17,6 +17,9 @@ from pyspec.editor.session import Session
 from pyspec.lang.typing.names import short
 from pyspec.run.reports import diagnostics
 
+#: The pages outside docs/language that an author of specifications needs.
+OTHER_CHAPTERS = ("processes.md", "timers.md", "proving.md", "finding-lemmas.md", "dev/semantics.md")
+
 
 def mistakes(found: Iterable[Diagnostic], texts: Mapping[str, str]) -> str:
     """Diagnostics as the command line prints them. `texts` has the files that are not on disk."""
@@ -55,8 +58,9 @@ def about(answers: Answers, path: Path, name: str) -> str:
 def chapter(title: str) -> str:
     """A section of the language reference or of the guide to lemmas, or the list of titles if none is given."""
     found: dict[str, str] = {}
-    for page in ("language.md", "finding-lemmas.md"):
-        for name, text in sections((library_home() / "docs" / page).read_text(encoding="utf-8")).items():
+    docs = library_home() / "docs"
+    for page in (*sorted((docs / "language").glob("*.md")), *(docs / name for name in OTHER_CHAPTERS)):
+        for name, text in sections(page.read_text(encoding="utf-8")).items():
             found.setdefault(name, text)
     if not title:
         return "\n".join(found)
@@ -69,7 +73,7 @@ def chapter(title: str) -> str:
 def sections(text: str) -> dict[str, str]:
     """Title -> text of each section of a page, with the sections in it."""
     outside = re.sub(r"^```.*?^```", lambda code: re.sub(r"[^\n]", " ", code[0]), text, flags=re.MULTILINE | re.DOTALL)
-    heads = [(len(m[1]), m[2], m.start()) for m in re.finditer(r"^(#{2,}) (.+)$", outside, re.MULTILINE)]
+    heads = [(len(m[1]), m[2], m.start()) for m in re.finditer(r"^(#+) (.+)$", outside, re.MULTILINE)]
     ends = [
         next((start for depth, _, start in heads[number + 1 :] if depth <= heads[number][0]), len(text))
         for number in range(len(heads))

@@ -16,7 +16,7 @@ from pyspec.base.files import write_all
 from pyspec.base.source import Span
 
 LIST = "pyspec-site.json"
-#: The format version of the list (docs/formats.md).
+#: The format version of the list (docs/dev/formats.md).
 FORM = 1
 
 

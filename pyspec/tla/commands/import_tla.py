@@ -34,6 +34,6 @@ def command(spec: str, config: str | None, output: str | None, **given: Any) -> 
     """Translate a TLA+ module and its TLC configuration into a specification.
 
     The exit code is 3 if a property could not be translated. Other commands also read SPEC.tla directly. See
-    docs/tla.md.
+    docs/language/from-tla.md.
     """
     return call(run.import_tla, spec, config, output=output or f"{Path(spec).stem}.pspec", **given).exit_code

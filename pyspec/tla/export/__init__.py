@@ -1,4 +1,4 @@
-"""Exports a specification as a TLA+ module, with a configuration for TLC. docs/tla-support.md has the details."""
+"""Exports a specification as a TLA+ module, with a configuration for TLC. docs/dev/tla.md has the details."""
 
 from __future__ import annotations
 

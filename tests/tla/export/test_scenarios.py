@@ -67,8 +67,10 @@ SPECS = {
     + write("behind_the_view in blind", "...", "when x == 4"),
     "bag": PING.replace("NETWORK", "bag") + _PINGS,
     "fifo": PING.replace("NETWORK", "fifo") + _PINGS,
-    "tokens": read_example("scenarios.md"),
-    "heartbeat": read_example("timers.md") + write("early is impossible", "tick", "Monitor1.timeout_silence"),
+    "tokens": read_example("language/scenarios.md"),
+    "heartbeat": read_example("timers.md").replace("role Leader:", "role Leader:\n    may pause")
+    + write("long_pause with pauses <= 1", "Leader1.pause", "Monitor1.timeout_silence")
+    + write("early is impossible", "tick", "Monitor1.timeout_silence"),
 }
 
 
