@@ -65,7 +65,7 @@ class SpecLexer(RegexLexer):  # type: ignore[misc]  # which has no types
     """The specification language; also its fragments in the language reference."""
 
     name = "pspec"
-    aliases = ("pspec", "pspec-prelude", "pspec-decl", "pspec-item", "pspec-stmt", "pspec-expr")
+    aliases = ("pspec", "pspec-decl", "pspec-expr")
     filenames = ("*.pspec",)
     tokens = {
         "root": [

@@ -110,6 +110,26 @@ def test_a_proof_leaves_out_what_every_proof_says(pyspec_command):
     assert "Node has at least one element" in pyspec_command("prove spec.pspec --no-search --jobs 1 --verbose").out
 
 
+@pytest.mark.solver
+def test_a_proof_in_doubt_says_so(pyspec_command):
+    text = "protocol p\nvar x: 0..2 = 0\naction up: x = 1\ninvariant odd: x == 2 implies x < 1\nmodel ci\n"
+    out = pyspec_command("prove spec.pspec --jobs 1", text + "lemma low: x < 2\n").out
+    assert out.endswith("undecided: there is doubt about odd (U0801)\n")
+    assert "z3" not in out
+
+
+def test_the_flaws_end_with_a_verdict(pyspec_command):
+    text = COUNTER + f"flaw overshoots violates {CLAIMS[0]}\n    in up: x < TOP becomes x <= TOP\n"
+    assert pyspec_command("flaws spec.pspec --engine python", text).out.endswith("caught: 1 flaw\n")
+
+
+def test_a_pass_names_no_sizes_in_which_something_was_skipped(pyspec_command):
+    text = "protocol p\nbound TOP: int = 2\nvar x: 0..TOP = 0\naction up:\n    when x < TOP\n    x += 1\n"
+    report = pyspec_command("check spec.pspec --engine python --json", text + "step grows: x' >= x\nmodel ci\n").json
+    report["larger"]["skipped"] = [{"claim": "grows", "reason": "a run uses up TOP", "excused": True}]
+    assert story.conclusion(report, strict=False).endswith("and in 2 other models")
+
+
 def test_refine_of_a_specification_names_the_commands_that_were_meant(pyspec_command):
     done = pyspec_command("refine paxos")
     assert done.code == 2

@@ -167,7 +167,7 @@ def check(path, **options):
 
 def paste(text, report):
     """Does what the report says. The model, if there is one, is the last line."""
-    heading, line = report.partition("as you meant it, add to ")[2].splitlines()[:2]
+    heading, line = report.partition("needs no repair, add to ")[2].splitlines()[:2]
     return f"{text}, {line.strip()}" if heading.startswith("model") else f"{text}\n{line.strip()}"
 
 

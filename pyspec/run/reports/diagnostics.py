@@ -193,7 +193,7 @@ def _write_remedies(remedies: Sequence[Remedy]) -> Iterator[Line]:
             place = shown(file) if file else "the file"
         else:
             place = f"each of the models {', '.join(models)}" if len(models) > 1 else f"model {models[0]}"
-        yield Line(f"Repair the cause. Only if it is as you meant it, add to {plain(place)}:", "bold")
+        yield Line(f"If the design needs no repair, add to {plain(place)}:", "bold")
         for line in [f"model ci: {', '.join(lines)}"] if NO_MODEL in models else lines:
             yield Line(f"    {plain(line)}")
 

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from pyspec.base.scope import SETTLED
+from pyspec.run.reports.text import WIDTH, name_within, plain
 
 if TYPE_CHECKING:
     from pyspec.run.reports.schema import DiagnosticReport, PropertyReport, Report
@@ -23,6 +24,13 @@ def list_doubts(report: Mapping[str, Any]) -> list[DiagnosticReport]:
     """The doubts of any command's report, admitted or not."""
     unadmitted = (warning for warning in report.get("warnings", ()) if warning.get("severity") == "unknown")
     return [*report.get("doubts", ()), *unadmitted]
+
+
+def sum_up_doubts(doubts: Sequence[DiagnosticReport]) -> str:
+    """The words for the last line of a report."""
+    codes = ", ".join(dict.fromkeys(doubt["code"] for doubt in doubts))
+    claims = list(dict.fromkeys(doubt["claim"] for doubt in doubts if "claim" in doubt))
+    return plain(f"there is doubt about {name_within(claims, WIDTH // 2) or 'the result'} ({codes})")
 
 
 def admit_doubts(reports: Sequence[Report]) -> list[Report]:

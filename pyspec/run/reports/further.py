@@ -87,7 +87,9 @@ def name_other_models(report: Report) -> str:
     for evidence in sorted({model["evidence"] for model in hunted}):
         places.append((evidence, describe_sizes([model for model in hunted if model["evidence"] == evidence])))
     named = ", and ".join(_place(evidence, name) for evidence, name in places)
-    if len(named) <= MOST_NAMED_COLUMNS and all(name for _, name in places):
+    # A claim that was skipped in one larger model must not seem to hold for its sizes.
+    has_gaps = bool(hunted and report["larger"]["skipped"])
+    if len(named) <= MOST_NAMED_COLUMNS and all(name for _, name in places) and not has_gaps:
         return plain(named)
     return f"in {count_models([model['evidence'] for model in (*rows, *hunted)])}"
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.doubts import list_doubts
+from pyspec.run.reports.doubts import list_doubts, sum_up_doubts
 from pyspec.run.reports.further import is_of_further_model, list_rows, name_other_models
 from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
@@ -232,9 +232,7 @@ def conclusion(report: Report, *, strict: bool) -> Line:
         other = " other than the expected" if violated else ""
         return Line(f"unknown: no violation{other} in {plural(report['distinct'], 'state')}; no proof", "bold yellow")
     if code == exits.BUDGET and not report["stopped_by"] and (doubts := list_doubts(report)):
-        codes = ", ".join(dict.fromkeys(doubt["code"] for doubt in doubts))
-        claims = name_within(list(dict.fromkeys(doubt.get("claim", "the result") for doubt in doubts)), LAST_NAMES)
-        return Line(f"unknown: there is doubt about {plain(claims)} ({codes}){cached}", "bold yellow")
+        return Line(f"unknown: {sum_up_doubts(doubts)}{cached}", "bold yellow")
     if code == exits.BUDGET and not report["stopped_by"] and (omitted := of_omissions(report)):
         parts = plural(len(omitted), "part")
         return Line(f"unknown: no violation was found, but {parts} of the model went unchecked{cached}", "bold yellow")

@@ -234,6 +234,8 @@ def show_flaws(out: Printer, groups: Sequence[FlawGroup], trace: bool = False) -
     if rows:
         write_summary(out, join_reports((), groups))
         table.show(out, rows, ("protocol", "model", "result", "states", "steps", "time", ""))
+        if result.ok and {flaw["verdict"] for group in groups for flaw in group["flaws"]} == {"caught"}:
+            out.print(Line(f"caught: {plural(len(rows), 'flaw')}", "bold green"))
     else:
         if any(group.get("skipped") for group in groups):
             write_summary(out, join_reports((), groups))

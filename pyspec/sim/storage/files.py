@@ -278,7 +278,9 @@ def note_memory_map(process: Process, fd: int, access: int) -> None:
     disk, file = process.disk, file_of(process, fd)
     if file is not None and (access not in (mmap.ACCESS_READ, mmap.ACCESS_COPY) or process.machine.version < 2):
         disk.stop_modelling(file)
-        disk.out_of_reach |= {path: "mapped with mmap" for path, known in disk.files.items() if known is file}
+        disk.out_of_reach |= {
+            path: "the program writes this file through mmap" for path, known in disk.files.items() if known is file
+        }
 
 
 def note_database(process: Process, path: Any) -> None:

@@ -52,7 +52,7 @@ def write(out: Printer, report: ProofReport) -> None:
     lemmas = report["needs"]
     if lemmas is None:
         if unused := ", ".join(report["lemmas_not_used"]):
-            write_wrapped(out, f"used by no proof: {unused}  (--needed tries all)", "yellow")
+            write_wrapped(out, f"unused lemmas: {unused}; --needed finds all that can go", "yellow")
         return
     for one in lemmas:
         if one["needed"]:

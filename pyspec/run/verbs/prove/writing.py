@@ -9,6 +9,7 @@ from dataclasses import replace
 from pyspec.base.scope import NOT_IMPORTED, SETTLED, VerdictScope
 from pyspec.base.words import duration, plural
 from pyspec.run.reports import diagnostics, exits
+from pyspec.run.reports.doubts import list_doubts, sum_up_doubts
 from pyspec.run.reports.outcomes import REACHED
 from pyspec.run.reports.scope import omit_off
 from pyspec.run.reports.text import Line, Printer, abridge, plain, wrap
@@ -65,7 +66,10 @@ def write(out: Printer, report: ProofReport | InvalidFileReport, early: Sequence
     if report["flaws"]:
         head = Line.assemble(head, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
     out.print(head)
-    out.print(abridge(_numbers(report)) if _is_clean_pass(report) else _numbers(report))
+    if any(prop["verdict"] == "not tried" for prop in report["properties"]):
+        out.print(f"no proof was tried: {_why_untried(report)}")
+    else:
+        out.print(abridge(_numbers(report)))
     if "step" in report:
         _write_step(out, report)
         return
@@ -213,8 +217,6 @@ def _name_setting(report: ProofReport) -> str:
 
 
 def _numbers(report: ProofReport) -> str:
-    if any(prop["verdict"] == "not tried" for prop in report["properties"]):
-        return f"no proof was tried: {_why_untried(report)}"
     total = plural(len(report["obligations"]), "obligation")
     kept = sum(one["cached"] for one in report["obligations"])
     known = f", {kept} of them cached," if kept else ""
@@ -232,7 +234,8 @@ def _line(prop: ClaimProofReport, width: int) -> Line:
     verdict = prop["verdict"]
     word = {"proved": "proved", "false": "FALSE", "not inductive": "NOT INDUCTIVE"}.get(verdict, verdict.upper())
     word = "FALSE" if prop["kind"] == "law" and verdict == "not inductive" else word
-    label = f"{plain(prop['kind'] + ' ' + prop['name']):<{width}}  "
+    title = "deadlock free" if prop["kind"] == "deadlock_free" else f"{prop['kind']} {prop['name']}"
+    label = f"{plain(title):<{width}}  "
     detail = name_place(prop) if verdict in ("not inductive", "undecided") else ""
     if verdict == "undecided" and 0 < prop["proved"] == prop["total"]:
         detail += f" ({prop['proved']} obligations proved; the proof was not finished)"
@@ -330,12 +333,11 @@ def _name_undecided(report: ProofReport) -> str:
     if causes := [*list_open(claims), *others]:
         waiting = f"; {plural(len(dependents), 'dependent claim')}" if dependents else ""
         return _name_with_places(causes) + waiting
-    doubts = (found for found in report.get("warnings", ()) if found["severity"] == "unknown")
-    unchecked = list(
-        dict.fromkeys([*(doubt.get("claim", doubt["code"]) for doubt in doubts), *unexcused_claims(report)])
-    )
+    unchecked = unexcused_claims(report)
     if not dependents and MAY_BE_VACUOUS.claim in unchecked:
         return VACUOUS
+    if not dependents and (doubts := list_doubts(report)):
+        return sum_up_doubts(doubts)
     return name_first(dependents or unchecked) or VACUOUS
 
 
@@ -345,7 +347,9 @@ def _conclusion(report: ProofReport) -> Line:
     if false := [claim["name"] for claim in claims if claim["verdict"] == "false"]:
         return Line(f"refuted: {name_first(false)}{cached}", "bold red")
     if broken := [claim for claim in list_open(claims) if claim["verdict"] == "not inductive"]:
-        return Line(f"not inductive: {_name_with_places(broken)}{cached}", "bold red")
+        is_bug = broken[0]["reachable"] == "yes" and broken[0]["kind"] != "law"
+        remark = "; that is a bug, which no lemma can mend" if is_bug else ""
+        return Line(f"not inductive: {_name_with_places(broken)}{remark}{cached}", "bold red")
     if report["exit_code"] != exits.OK:
         return Line(f"undecided: {_name_undecided(report)}{cached}", "bold yellow")
     text, style = _describe_pass(report)
