@@ -61,11 +61,15 @@ class Stage:
             shutil.copyfile(source, target)
 
     def document(self, source: Path, name: str, more: str = "") -> None:
-        """Stage a page of the repository, with its links rewritten for the site and its figures as directives."""
-        text = FIGURE.sub(_directive, SPEC_BLOCK.sub(r"\1pspec", source.read_text(encoding="utf-8")))
+        """Stage a page of the repository."""
+        self.markdown(source.read_text(encoding="utf-8") + more, source, name)
+
+    def markdown(self, text: str, source: Path, name: str) -> None:
+        """Stage a text whose links start from `source`, with those rewritten for the site, and figures as directives."""
+        text = FIGURE.sub(_directive, SPEC_BLOCK.sub(r"\1pspec", text))
         parts = FENCE.split(text)
         done = [part if FENCE.match(part) else self._linked(part, source, name) for part in parts]
-        self.page(name, "".join(done) + more)
+        self.page(name, "".join(done))
 
     def _linked(self, text: str, source: Path, name: str) -> str:
         def lead(match: re.Match[str]) -> str:

@@ -1,4 +1,4 @@
-"""Writes docs/cli.md from the help of the commands. What several commands have in common is stated once."""
+"""Writes the site's reference of commands from the help of the commands. What several commands have in common is stated once."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ the following options it takes."""
 
 
 def write_page() -> str:
-    """docs/cli.md: the list of commands, the shared options, and a section for each command."""
+    """The list of commands, the shared options, and a section for each command."""
     top = click.Context(cli, info_name="pyspec")
     commands = list(_walk_commands(top))
     shared = _find_shared(commands)

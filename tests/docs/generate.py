@@ -1,8 +1,7 @@
 """Writes the generated parts of the documentation (`make docs`); test_generated.py compares them with the files.
 
-These are docs/cli.md (from the commands' help), docs/library.md and the diagrams of docs/diagrams.md and
-docs/exploring.md (from the specifications), the tables of proofs (also from the harnesses), and the editors' grammar
-(from the language's keywords).
+`PAGES` are in the repository: the diagrams (from the specifications), the tables of proofs (also from the harnesses),
+and the editors' grammar (from the language's keywords). Only the site has the `REFERENCES`.
 """
 
 from __future__ import annotations
@@ -64,7 +63,7 @@ def draw_readme_counterexample() -> str:
 
 
 def write_api_page() -> str:
-    """docs/site/api.md: an entry for each name in the `__all__` of the public modules, and the classes of results."""
+    """An entry for each name in the `__all__` of the public modules, and the classes of results."""
     parts = ["# Python interface", "Generated from the docstrings. [python.md](python.md) has examples."]
     sections = {name: [f"{name}.{entry}" for entry in import_module(name).__all__] for name in PUBLIC_MODULES}
     for title, names in (sections | {"Models, results and traces": RETURNED_CLASSES}).items():
@@ -110,14 +109,18 @@ PICTURES: dict[str, Callable[[], str]] = {
     "docs/images/lock-counterexample.svg": draw_readme_counterexample,
 }
 
+#: The name of a page of the site, with the function that returns its text. Links are written as if it were in docs/.
+REFERENCES: dict[str, Callable[[], str]] = {
+    "cli.md": command_reference.write_page,
+    "library.md": library.page,
+    "api.md": write_api_page,
+}
+
 #: file -> the function that returns its text
 PAGES: dict[str, Callable[[], str]] = {
-    "docs/cli.md": command_reference.write_page,
-    "docs/library.md": library.page,
     "specs/chain.txt": proof_chain.write_table,
     **{f"specs/{system.name}/README.md": partial(library.write_folder_page, system) for system in list_systems()},
     **{f"docs/systems/{page}.md": partial(proof_chain.write_system_page, page) for page in proof_chain.SYSTEM_PAGES},
-    "docs/site/api.md": write_api_page,
     "docs/dev/architecture.md": write_architecture_page,
     "docs/editors/vscode/syntaxes/pspec.tmLanguage.json": grammar,
     **PICTURES,

@@ -1,4 +1,4 @@
-"""Generates docs/library.md: the specifications of the library, grouped by system."""
+"""Generates the site's page on the library: the specifications of the library, grouped by system."""
 
 from __future__ import annotations
 

@@ -108,14 +108,14 @@ def test_links_are_rewritten_for_the_site(tmp_path: Path) -> None:
     }.items():
         assert stage._target(link, page, "tutorial.md") == place
     assert (tmp_path / "files" / "Makefile").exists()
-    assert stage._target("../cli.md", ROOT / "docs/dev/native.md", "dev/native.md") == "../cli.md"
+    assert stage._target("../json.md", ROOT / "docs/dev/native.md", "dev/native.md") == "../json.md"
 
 
 def test_a_link_that_shows_a_path_shows_the_title_of_the_page_in_the_site(tmp_path: Path) -> None:
     stage, page = Stage(tmp_path), ROOT / "README.md"
-    assert stage._linked("see [docs/cli.md](docs/cli.md)", page, "index.md") == "see [](cli.md)"
+    assert stage._linked("see [docs/json.md](docs/json.md)", page, "index.md") == "see [](json.md)"
     assert stage._linked("[docs/dev/](docs/dev/)", page, "index.md") == "[](dev/index.md)"
-    assert stage._linked("[the commands](docs/cli.md)", page, "index.md") == "[the commands](cli.md)"
+    assert stage._linked("[the fields](docs/json.md)", page, "index.md") == "[the fields](json.md)"
 
 
 def test_links_in_code_stay(tmp_path: Path) -> None:

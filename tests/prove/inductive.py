@@ -28,7 +28,7 @@ SPECS = {path.stem: path for path in list_protocols()}
 KINDS = ("invariant", "lemma", "step")
 #: `sizes`: smaller than `ci` where that takes too long; `reasons`: why what is not inductive is left so.
 KNOWN = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
-HEAD = """# Written by `python -m tests.prove.inductive`. `make docs` turns it into a table of docs/library.md.
+HEAD = """# Written by `python -m tests.prove.inductive`. `make docs` turns it into a table on the site.
 | specification | sizes | inductive | not | rests on these | undecided |
 |---|---|---|---|---|---|
 """
