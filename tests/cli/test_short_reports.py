@@ -89,6 +89,11 @@ def test_what_prevents_a_pass_is_never_left_out():
     assert lines[1:] == ["  SKIPPED: vital (no time)"]
 
 
+def test_a_long_entry_is_cut():
+    scope = VerdictScope(skipped=(SkippedClaim(", ".join(CLAIMS) + " of counter", "not imported", excused=True),))
+    assert list_brief_lines(scope) == [f"  skipped: {CLAIMS[0]}, ... (not imported); see --verbose"]
+
+
 def test_a_violation_only_counts_the_other_properties(check):
     out = check("-m ci -c TOP=3 --keep-going").out
     assert f"{CLAIMS[0]}   VIOLATED" in out
@@ -128,6 +133,25 @@ def test_a_pass_names_no_sizes_in_which_something_was_skipped(pyspec_command):
     report = pyspec_command("check spec.pspec --engine python --json", text + "step grows: x' >= x\nmodel ci\n").json
     report["larger"]["skipped"] = [{"claim": "grows", "reason": "a run uses up TOP", "excused": True}]
     assert story.conclusion(report, strict=False).endswith("and in 2 other models")
+
+
+def test_a_missed_flaw_is_named_last(pyspec_command):
+    text = COUNTER + f"flaw stops violates {CLAIMS[0]}\n    in up: x < TOP becomes x < TOP - 1\n"
+    lines = pyspec_command("flaws spec.pspec --engine python", text).out.splitlines()
+    assert lines[-2].endswith(f"flaw stops should violate {CLAIMS[0]}: missed")
+
+
+def test_a_counterexample_has_the_description_and_says_when_its_values_hold(pyspec_command):
+    text = "protocol p\nvar x: 0..2 = 0\naction flip: x = 1 - x\nstep grows:\n"
+    text += '    "It never falls."\n'
+    text += "    x' >= x\n"
+    out = pyspec_command("check spec.pspec --engine python", text).out
+    assert '    "It never falls."\n    before step 2, and with a prime after it:\n' in out
+
+
+def test_a_vacuous_claim_comes_with_the_actions_that_never_fire(pyspec_command):
+    text = COUNTER + "action jump:\n    when x == 8\n    x = 9\ninvariant odd: x == 9 implies x < 2\n"
+    assert "never fired: jump" in pyspec_command("check spec.pspec --engine python -m low", text).out
 
 
 def test_refine_of_a_specification_names_the_commands_that_were_meant(pyspec_command):

@@ -1,4 +1,4 @@
-"""Writes the site's reference of commands from the help of the commands. What several commands have in common is stated once."""
+"""Writes the reference of commands for the site, from their help. What several have in common is stated once."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ def trace_text(trace: TraceData) -> str:
     width = len(str(len(trace.steps)))
     lines = list(_describe_flaws(trace.instance.spec, trace.instance.flaws)) if trace.instance else []
     if trace.instance and (ticks := trace.instance.ticks_per_unit) > 1:
-        lines.append(f"  A unit of time has {ticks} ticks here, and timers show {ticks} times what is left.")
+        lines.append(f"  Time passes in finer ticks here: a timer that shows {ticks} has one unit left.")
     rows = name_certificates(trace, list(_list_rows(trace)))
     lines += [*lay_out(rows[:1], width), *lay_out(rows[1:], width)]
     if trace.loop_start is not None:
@@ -158,14 +158,25 @@ def _because(trace: TraceData) -> list[str]:
         return []
     origin = _origin(trace.instance)
     name = origin.name(trace.failing.name) if origin else trace.failing.name
-    return ["", f"  {_locate_claim(trace)}{trace.describe_failure(name)}", *(f"    {line}" for line in found)]
+    place = ""
+    if prop := _find_failing(trace):
+        # The file has no folder, so that the text is the same wherever the command runs.
+        place = f"{os.path.basename(prop.span.file)}:{prop.span.line}: " if prop.span.line else ""
+        found = found if origin else [*_introduce(prop, trace), *found]
+    return ["", f"  {place}{trace.describe_failure(name)}", *(f"    {line}" for line in found)]
 
 
-def _locate_claim(trace: TraceData) -> str:
-    """The file has no folder, so that the text is the same wherever the command runs."""
+def _find_failing(trace: TraceData) -> core.Property | None:
     assert trace.instance is not None and trace.failing is not None
-    spans = (prop.span for prop in trace.instance.spec.properties if prop.name == trace.failing.name)
-    return next((f"{os.path.basename(span.file)}:{span.line}: " for span in spans if span.line), "")
+    return next((prop for prop in trace.instance.spec.properties if prop.name == trace.failing.name), None)
+
+
+def _introduce(prop: core.Property, trace: TraceData) -> Iterator[str]:
+    """What the author says that a property means, and which state the values below are from."""
+    if prop.doc and not prop.serves:
+        yield from textwrap.wrap(f'"{" ".join(prop.doc.split())}"', WIDTH - 4)
+    if prop.kind == "step" and len(trace):
+        yield f"before step {len(trace)}, and with a prime after it:"
 
 
 def explanation(trace: TraceData) -> list[str]:
@@ -174,8 +185,7 @@ def explanation(trace: TraceData) -> list[str]:
         return []
     if trace.failing.stuck:
         return list(trace.failing.stuck)
-    name = trace.failing.name
-    prop = next((one for one in trace.instance.spec.properties if one.name == name), None)
+    prop = _find_failing(trace)
     if prop is None:
         return []
     if prop.kind == "deadlock_free":

@@ -83,10 +83,15 @@ def _sum_up(scope: VerdictScope, kinds: Mapping[str, str]) -> list[Line]:
         entries = [shorten(one, BRIEF_COLUMNS - len("; and 99 more"), placeholder=" ...") for one in scope.assumed]
         lines.append(Line(plain(f"  assumed: {name_within(entries, BRIEF_COLUMNS, '; ')}")))
     if excused := _group_by_reason(one for one in scope.skipped if one.excused):
-        entries = [f"{name_within(claims, BRIEF_COLUMNS // 2)} ({reason})" for reason, claims in excused.items()]
+        entries = [f"{_cut(claims, BRIEF_COLUMNS // 2)} ({reason})" for reason, claims in excused.items()]
         lines.append(Line(plain(f"  skipped: {name_within(entries, BRIEF_COLUMNS, '; ')}"), "yellow"))
     lines[-1] = Line.assemble(lines[-1], (SEE_MORE, "dim"))
     return [wrap(line) for line in lines]
+
+
+def _cut(claims: Sequence[str], columns: int) -> str:
+    """One entry may itself be a list, such as that of all claims of an imported file."""
+    return name_within([shorten(one, columns, placeholder=" ...") if ", " in one else one for one in claims], columns)
 
 
 def _describe_checked(

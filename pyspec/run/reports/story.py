@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
 from pyspec.base.words import count, duration, plural, size
 from pyspec.run.reports import diagnostics, exits
-from pyspec.run.reports.doubts import list_doubts, sum_up_doubts
+from pyspec.run.reports.doubts import VACUOUS, list_doubts, sum_up_doubts
 from pyspec.run.reports.further import is_of_further_model, list_rows, name_other_models
 from pyspec.run.reports.larger import explain_finding, get_finding
 from pyspec.run.reports.outcomes import SUPPORTING, RunResult, of_omissions, of_search, unexpected_violations
@@ -176,6 +176,8 @@ def traces(out: Printer, report: Report) -> None:
 def oddities(out: Printer, report: Report, told: Container[DiagnosticReport] = ()) -> None:
     """Writes the actions that never fire, and the warnings and doubts other than those already `told`."""
     names = never_fired(report)
+    if any(doubt["code"] == VACUOUS for doubt in list_doubts(report)) and not report["stopped_by"]:
+        names = [action["name"] for action in report["actions"] if not action["fired"]]  # they may be its cause
     if names:
         placed = [plain(a["name"]) + _if_imported(a, report["file"]) for a in report["actions"] if a["name"] in names]
         advice = "; if that is not intended, look at the guards, or enlarge the model"

@@ -227,9 +227,6 @@ def show_flaws(out: Printer, groups: Sequence[FlawGroup], trace: bool = False) -
         else:
             diagnostics.show(out, map(diagnostics.from_json, group.get("warnings", ())))
     result = RunResult(tuple(outcomes.of_check((), groups)))
-    if not result.ok:
-        story.list_failures(out, result)
-        out.print()
     rows = [row for g in groups for row in flaw_rows(g, alone=True)]
     if rows:
         write_summary(out, join_reports((), groups))
@@ -240,3 +237,4 @@ def show_flaws(out: Printer, groups: Sequence[FlawGroup], trace: bool = False) -
         if any(group.get("skipped") for group in groups):
             write_summary(out, join_reports((), groups))
         out.print("no flaw is declared")
+    story.list_failures(out, result)

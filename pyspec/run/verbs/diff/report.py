@@ -100,7 +100,7 @@ def run_line(direction: Direction, found: ExtraRunReport) -> str:
 
 def verdict_line(change: VerdictChangeReport) -> str:
     """A property or flaw with its verdicts in both versions."""
-    old, new = change["old"], change["new"]
+    old, new = (one and one.replace("not clean", "violated without it, too") for one in (change["old"], change["new"]))
     what = f"added ({new})" if old is None else f"removed (was {old})" if new is None else f"{old} -> {new}"
     return f"{change['kind']} {change['name']}: {what}"
 

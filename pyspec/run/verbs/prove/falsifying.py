@@ -87,10 +87,5 @@ def violated(searched: CheckResult | None) -> dict[str, Trace | None]:
 
 
 def break_line(breaks: BreakReport) -> str:
-    """Describes the step of a trace that is a counterexample to induction."""
-    names = ", ".join(breaks["conjuncts"])
-    verb = "is" if len(breaks["conjuncts"]) == 1 else "are"
-    return (
-        f"Step {breaks['step']}, {breaks['action']}, is a counterexample to induction: "
-        f"before it every invariant and lemma holds, after it {names} {verb} false."
-    )
+    """Names the first step of a trace that breaks a claim. The search may have left some lemmas out."""
+    return f"Step {breaks['step']}, {breaks['action']}, is the first that breaks {', '.join(breaks['conjuncts'])}."

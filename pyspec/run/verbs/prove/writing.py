@@ -67,7 +67,7 @@ def write(out: Printer, report: ProofReport | InvalidFileReport, early: Sequence
         head = Line.assemble(head, (", with flaw " + ", ".join(report["flaws"]), "bold yellow"))
     out.print(head)
     if any(prop["verdict"] == "not tried" for prop in report["properties"]):
-        out.print(f"no proof was tried: {_why_untried(report)}")
+        out.print(f"  no proof was tried: {_why_untried(report)}")
     else:
         out.print(abridge(_numbers(report)))
     if "step" in report:
@@ -155,8 +155,8 @@ def _write_table(out: Printer, report: ProofReport) -> None:
         out.print(Line(f"  and {plural(len(open_claims) - MOST_ROWS, 'more open claim')}", "yellow"))
     if dependents := by_verdict["depends"]:
         out.print(_describe_dependents(dependents, width))
-    for claim in rest:
-        out.print(_line(claim, width))
+    for claim in rest:  # the line SKIPPED names those that were not tried
+        out.print(abridge(_line(claim, width)) if claim["verdict"] == "not tried" else _line(claim, width))
 
 
 def _describe_dependents(dependents: Sequence[ClaimProofReport], width: int) -> Line:
@@ -272,7 +272,7 @@ def _lacks_only_refinement(report: ProofReport) -> bool:
 
 def _write_derivations(out: Printer, claims: Sequence[ClaimProofReport]) -> None:
     if derived := [claim["name"] for claim in claims if claim.get("derived")]:
-        out.print(plain(f"  derived from their premises: {name_first(derived, 75)}"))
+        out.print(abridge(plain(f"  derived from their premises: {name_first(derived, 75)}")))
     invariants = (claim for claim in claims if claim["kind"] == "invariant" and claim.get("premises"))
     if others := [claim["name"] for claim in invariants if claim["verdict"] == "proved" and not claim.get("derived")]:
         # Induction has the first turn, so their premises may well suffice.

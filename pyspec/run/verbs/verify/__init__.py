@@ -173,7 +173,7 @@ class _Project:
             for name in list_borrowed(sources.resolve(path).files):
                 rival = own.get(name) if own.get(name) != path else None
                 reason = f"{name} is the library's file" + (f", not {rival}: rename one of them" if rival else "")
-                self.not_run.append(SkippedClaim(f"{path}: edits of {name}", reason, excused=not rival))
+                self.not_run.append(SkippedClaim(f"{path}: the check of {name} itself", reason, excused=not rival))
 
     def run_steps(self) -> Iterator[VerifyStep]:
         """Yields each step as it ends. The searches come first, since they find most bugs soonest."""

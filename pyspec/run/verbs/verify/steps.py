@@ -119,7 +119,12 @@ def prove_file(path: str, *, with_refinement: bool, has_held: bool, progress: bo
 
     result = prove(path, refinement=with_refinement, max_seconds=PROOF_SECONDS, progress=progress)
     if result.ok:
-        return summarize("prove", path, result, _describe_proof(result))
+        step = summarize("prove", path, result, _describe_proof(result))
+        searched = f"only searched; to prove it, list the file under `prove` in {SETTINGS}"
+        skipped = (
+            replace(one, reason=searched) if one.reason == "--no-refinement" else one for one in step.scope.skipped
+        )
+        return replace(step, scope=replace(step.scope, skipped=tuple(skipped)))
     step = summarize("prove", path, result, _describe_failure(result))
     if not has_held or _refutes_guarantee(path, result):
         return step
