@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pyspec.run.reports.schema import FurtherModelReport, FurtherReport, ModelRow, Report
 
 NAME_COLUMNS = 20
-MOST_NAMED_COLUMNS = 70  # for the other models in the last line, which is not wrapped
+MOST_NAMED_COLUMNS = 56  # for the other models in the last line, which is not wrapped
 _STYLES = {"holds": "green", "as expected": "green", "no violation": ""}
 #: The verdicts of models that a short report leaves to its last line, or to a doubt.
 _TOLD_BELOW = ("holds", "no violation", "unknown")
