@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pyspec.base.library import name_in_library
 from pyspec.lang import core
 
-#: Each list is what the system's page gives for `then`.
+#: The docstring of each system's example adapter states its list.
 _USUAL = {
     "binlog_nodes": ("flush", "commit", "answer"),
     "paxos_nodes": ("prepare", "propose", "on_Accept", "learn", "give_up", "raise_promise"),

@@ -97,10 +97,10 @@ def test_a_coroutine_must_be_awaited(is_awaited, verdict):
 
 @pytest.mark.library
 @pytest.mark.parametrize("name", _USUAL)
-def test_the_usual_followers_are_those_of_a_page(name):
+def test_the_usual_followers_are_those_that_an_example_states(name):
     then = list_usual_followers(library_spec(library_path(name)))
-    pages = "".join(page.read_text(encoding="utf-8") for page in (SYSTEMS.parents[1] / "systems").glob("*.md"))
-    assert f"`then={list(then)}`".replace("'", '"') in pages
+    examples = " ".join(word for path in SYSTEMS.glob("test_*.py") for word in path.read_text(encoding="utf-8").split())
+    assert f"the default is `then={list(then)}`".replace("'", '"') in examples
     assert {action.name for action in library_spec(library_path(name)).actions} >= set(then)
 
 

@@ -4,7 +4,6 @@ import importlib
 import re
 import shutil
 import sys
-import textwrap
 
 import pytest
 
@@ -88,14 +87,6 @@ def test_the_guarantee_of_its_page_can_fail(load_example, program):
     bug = BREAKS_GUARANTEE.get(program, KNOWN_FAILURES[program])
     found = checked(load_example(program, bug, by_assertion=True), 300).counterexample
     assert found.kind == "assertion"
-
-
-@pytest.mark.parametrize("page", sorted(PAGES.glob("*.md")), ids=lambda page: page.stem)
-def test_a_page_begins_with_a_check_that_is_tested(page):
-    section = page.read_text(encoding="utf-8").partition("## Test your own")[2]
-    code = re.search(r"```python\n(.*?)```", section, re.DOTALL)[1]
-    assert code.startswith("def check(")
-    assert textwrap.indent(code, "    ") in (SYSTEMS / "test_guarantees.py").read_text(encoding="utf-8")
 
 
 def test_a_guarantee_that_a_constant_turns_off_is_not_checked(load_example):

@@ -29,9 +29,8 @@ RUNS = 3
 def read_page(program):
     """Returns the specification that a page names, and the arguments that it tells a reader to pass."""
     page = (SYSTEMS.parents[1] / "systems" / f"{PAGES[program]}.md").read_text(encoding="utf-8")
-    spec = re.search(r"test each step\]\S+ against \[`(\w+)`", page)[1]
-    sentence = re.search(r"decorator, pass (.*?)\.\s", page)[1]
-    return spec, {name: ast.literal_eval(value) for name, value in re.findall(r"`(\w+)=(.*?)`", sentence)}
+    call = ast.parse(re.search(r"(?m)^@(pyspec\.implements.*)", page)[1], mode="eval").body
+    return call.args[0].value, {keyword.arg: ast.literal_eval(keyword.value) for keyword in call.keywords}
 
 
 @pytest.fixture

@@ -54,6 +54,8 @@ def test_commands_of_a_page(page: Path, place: Path) -> None:
         if command.line.startswith("make"):
             subprocess.run([*command.line.partition("#")[0].split(), "-n"], cwd=ROOT, check=True, capture_output=True)
             continue
+        if page.parent.name == "systems":  # with several threads, a counterexample may name its nodes differently
+            command.line += " --threads 1"
         done = run(command.line, place)
         said = done.stdout + done.stderr
         assert done.returncode == command.code, f"{command.line}\n{said}"

@@ -55,7 +55,7 @@ def test_a_machine_is_complete_and_has_words_for_just_its_arrows(path):
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_the_commands_of_a_system(page, tmp_path):
     *lines, cluster = re.findall(r"^(pyspec .*?) +#", page.read_text(encoding="utf-8"), re.MULTILINE)
-    assert [subprocess.call([sys.executable, "-m", *line.split()], cwd=tmp_path) for line in lines] == [0, 1, 0, 0]
+    assert [subprocess.call([sys.executable, "-m", *line.split()], cwd=tmp_path) for line in lines] == [0, 0, 0]
     assert cluster.split()[3] in protocols()
 
 
@@ -74,14 +74,14 @@ def test_a_page_has_the_command_that_proves_its_guarantees(page):
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_a_page_says_how_to_get_its_example(page):
-    (word,) = re.findall(r"`pyspec list (\w+)` says how to copy", page.read_text(encoding="utf-8"))
+    (word,) = re.findall(r"`pyspec new mine --from (\w+) --code` copies", page.read_text(encoding="utf-8"))
     assert require_system(word).page == page.stem
 
 
 @pytest.mark.parametrize("system", [one for one in list_systems() if one.page], ids=lambda system: system.name)
 def test_a_page_has_a_table_of_parts_that_begins_with_its_main_file(system):
     text = (ROOT / "docs" / "systems" / f"{system.page}.md").read_text(encoding="utf-8")
-    table = text.partition("## Parts")[2].partition("\n## ")[0]
+    table = text.partition("## What is specified")[2].partition("\n## ")[0]
     links = re.findall(r"\[`(\w+)`\]\(\.\./\.\./(.*?)\)", table)
     assert links[0][0] == system.main
     for name, path in links:

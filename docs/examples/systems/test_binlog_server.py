@@ -1,3 +1,21 @@
+"""Tests binlog_server.py against the specification of MySQL's replication. To test your own, adapt these methods.
+
+`view` shows:
+
+- `source`, which is the first node's name at first.
+- `log`, the binary or relay log on disk. A transaction is `(origin, position)`: the server that wrote it, and its
+  position from 1.
+- `committed`, how many transactions sessions can read.
+- `answered`, the positions for which this server has said OK since it started.
+
+`view_message` returns `Event(position)` for each transaction, and `Ack(position)` for the length of a relay log.
+
+A run may have one failover. Every replica first stops, and shows `source` as None. Then each shows the most advanced
+replica as `source`, and that replica commits its log. The old source never rejoins.
+
+With the library's own file, the default is `then=["flush", "commit", "answer"]`.
+"""
+
 import json
 
 from binlog_server import Server

@@ -1,3 +1,15 @@
+"""Tests a store with dotted version vectors. To test your own, adapt these methods.
+
+The nodes are the replicas. `client` may write at one with the context of any earlier read, or with none. Since
+`client_only` lists both kinds of write, each must store the context that its call of `asks_for` names.
+
+For each key, `view_by_key` shows `siblings`, a list of `((site, count), past)`. `site` is the replica that coordinated
+the write, and `count` numbers its writes from 1. `past` is the writer's context, with a number for every replica. With
+plain vectors, let `past` be the vector, minus 1 at the writing replica.
+
+`view_message` returns `State(siblings)` for every message that carries versions between replicas.
+"""
+
 import json
 
 from dotted_store import Replica

@@ -1,3 +1,18 @@
+"""Tests galera_node.py against the specification of Galera. To test your own node, adapt these methods.
+
+One node, the sequencer, numbers the write sets from 1. `view` shows:
+
+- `applied`, how many write sets the node has certified.
+- `versions`, for every row the sequence number that last wrote it, or 0. A sequencer that stores no rows shows zeros.
+- `order`, the sequencer's list of `(origin, snapshot, seen, rows)`. At the other nodes it is empty.
+
+The `snapshot` of a write set is its origin's `applied` at BEGIN. It is certified against the write sets after number
+`seen`, which is either `snapshot` or the origin's `applied` at COMMIT.
+
+`view_message` returns `Submit(snapshot, seen, rows)` for a message to the sequencer, and `Ordered(seqno)` for one from
+it. If one event may go on to certify further write sets, pass `then=["on_Ordered"]`.
+"""
+
 import asyncio
 import json
 

@@ -1,3 +1,12 @@
+"""Tests a set whose sites broadcast their operations, with any kind of tag. To test your own, adapt these methods.
+
+`view` shows the `elements` that a read returns, and `delivered`: how many operations of each site are applied. Do not
+count the removal of an absent element.
+
+`view_message` returns `Operation(change, element, clock)`. The change is "added" or "removed", and the clock is the
+origin's `delivered` just after the operation. If another site relays the message, name its origin in "from".
+"""
+
 import json
 
 from operation_set import Site

@@ -1,3 +1,8 @@
+"""Tests a log of decisions. Each slot is a key, with the view and the messages that test_paxos_node.py describes.
+
+If one Prepare covers all slots, its "_key" is `...`. An Accept may raise the promise of all slots.
+"""
+
 import json
 
 from paxos_log import Node

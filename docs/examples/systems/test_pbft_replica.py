@@ -1,3 +1,20 @@
+"""Tests pbft_replica.py against the specification of PBFT. To test your own replica, adapt these methods.
+
+The primary of view v is node v mod 4, counted from 0. The method `view` shows:
+
+- `view`, which rises when the replica sends VIEW-CHANGE.
+- `accepted`, each `(view, number, request)` for which it has ever sent PRE-PREPARE or PREPARE.
+- `prepared`, the same for COMMIT.
+- `executed`, the request at each number from 1.
+
+The null request is None. If the program discards old slots, collect them in the adapter.
+
+`view_message` returns `Prepare(view, number, request)` or `Commit(view, number, request)`, and None for all other
+messages. A PRE-PREPARE that counts as its sender's PREPARE is a `Prepare`.
+
+With the library's own file, the default is `then=["pre_prepare", "accept", "prepare", "execute"]`.
+"""
+
 import json
 
 from pbft_replica import Replica

@@ -1,3 +1,26 @@
+"""Tests raft_server.py against the specification of Raft. To test your own server, adapt these methods.
+
+`view` shows:
+
+- `term`, which is 0 at first.
+- `voted_for`. Leave it out if the program votes only when its term rises, or overwrites its vote with the leader.
+- `log`, a list of `(term, value)`. Show a compacted log whole, with `...` for each discarded entry. Leave a dummy first
+  entry out of the log and of all indexes. If a new leader appends an entry of its own, add that value to `Value`.
+- `mode`, which is "follower", "candidate" or "leader". A server is a candidate from the moment that it raises its term.
+  If the program sets its mode earlier, show "follower" until then.
+- `commit`, a count of entries. It must not fall while the server is up. If yours may, show its highest value so far.
+- `votes`, which has a candidate and its voters, and is empty otherwise. Leave it out if the program only counts them.
+
+`view_message` is optional. It returns `RequestVote(term, last, last_term)`, `Vote(term)`,
+`Append(term, prev, prev_term, entries, commit)` or `Reply(term, success, match)`, and None for a refusal. Leave out a
+field that the program does not send, such as `match`.
+
+With the library's own file, the default is `then=["advance_commit", "client_request"]`, and the constants PIECES and
+LATE_TERMS together imply LIBERTIES. A server may then wait for more votes, drop a message after taking its term, keep
+its vote of an earlier term, store only the first entry of a batch, or commit late. That freedom is model checked, but
+not proved.
+"""
+
 import json
 
 from raft_server import BATCH, Server

@@ -1,3 +1,19 @@
+"""Tests the masters and clients of Redlock. To test your own, adapt these methods.
+
+A token here is the random value of one attempt, and not a fencing token. Each attempt needs a new one. Show it as
+`(client, number)`, and let the adapter number the values from 1 as it first sees them. `view` shows:
+
+- For a master, its stored `key`, which is a token or None.
+- For a client, its `token` from its first SET on, and `holding`, which is true once it decides that it has the lock.
+  When it begins to unlock, they return to None and false.
+
+`view_message` returns `Set(token)`, `Granted(token)` or `Delete(token)`, and None for refusals and extensions.
+
+Keep `check`, because the specification compares no durations: a key may expire at any time, and with LAZY_EXPIRY any
+command may drop it. To compare times, use `time.time()`, since each node has its own `time.monotonic()`. In a copy, the
+refinement of the design covers only the first crash of a master.
+"""
+
 import json
 
 from redlock_node import MASTERS, Client, Master

@@ -1,3 +1,20 @@
+"""Tests a member of a MongoDB replica set. To test your own, adapt these methods.
+
+`view` shows:
+
+- `term`, which is 0 at first, and `voted_for` in that term, or None.
+- `mode`, which is "secondary", "candidate" or "primary".
+- `oplog`, the term of each entry.
+- `commit`, how many of its own entries the member knows to be committed. At a primary, that covers all that it has
+  acknowledged.
+
+`view_message` is optional. A member may pull from any other, but must know a term before it takes entries of that term.
+
+With the library's own file, the default is `then=["vote", "step_down", "client_write", "roll_back_oplog",
+"append_oplog", "advance_commit_point", "learn_commit_point"]`. For a stricter test, list only the actions that follow
+another in one event of your program.
+"""
+
 import json
 
 from replica_set_member import Member

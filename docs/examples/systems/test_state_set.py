@@ -1,3 +1,12 @@
+"""Tests a set whose replicas send their whole states. To test your own replica, adapt these methods.
+
+`view` returns `{"store": {"entries": [(element, (site, count)), ...], "context": {site: count}}}`. Each site numbers
+its adds from 1. `context` has the highest count seen from each site, or 0. Omit tombstones: for each element, show only
+each site's latest live entry.
+
+`view_message` returns `State(store)`.
+"""
+
 import json
 
 from state_set import Replica

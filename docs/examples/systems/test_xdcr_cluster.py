@@ -1,3 +1,11 @@
+"""Tests xdcr_cluster.py against the specification of XDCR. To test your own cluster, adapt these methods.
+
+Each document is a key. `view_by_key` shows its `rev`, `cas` and `value`, which are 0, 0 and None at first. The value of
+a deleted document is None. A write adds one to `rev`, and raises `cas`, which is any integer below 2^62.
+
+`view_message` returns `Mutation(rev, cas, value)`. Since `client_only` lists "write", each write needs a call.
+"""
+
 import json
 
 from xdcr_cluster import Cluster

@@ -1,3 +1,19 @@
+"""Tests zab_server.py against the specification of Zab. To test your own server, adapt these methods.
+
+`view` shows:
+
+- `accepted_epoch` and `current_epoch`, which are 0 at first. The paper calls them f.p and f.a.
+- `history`, a list of `(epoch, counter, value)` whose counters begin at 1 in each epoch. A leader must store the
+  initial history and each proposal in the event that sends them.
+- `commit`, how many of those transactions are delivered.
+
+`view_message` returns `NewEpoch(epoch)`, `AckEpoch(epoch)`, `NewLeader(epoch, history)`, `Propose(txn)`, or
+`Ack(epoch)` for both ACK and ACK-LD. It returns None for other messages, and for an ACK-E of an already accepted epoch.
+
+With the library's own file, the default is `then=["deliver", "forget"]`. If one event of your program takes further
+steps, add "promise_itself", "lead", "on_NewLeader" or "request".
+"""
+
 import json
 import re
 
