@@ -102,13 +102,54 @@ def implements(
 ) -> Callable[[Class], Class]:
     """Makes a class a test that runs a program in the simulator, with faults, and checks it against a specification.
 
-    The class has the methods `start(self, me)` and `view(self, node)`, and may have `client(self, node, random)`,
-    `view_message(self, sender, receiver, data)`, `check(self, nodes)`, `finish(self, nodes)` and `close(self)`. `spec`
-    is a path from the folder of the calling file, or a name in the library. `settings` are sizes and constants by name.
-    Among them, `bounds=[...]` lists the constants that only keep a model finite, if the specification marks none.
-    Each event of the program is one step, and only the actions that `then` lists may follow in that event.
-    With `view_by_key(self, node)` in place of `view`, each key is an instance of the specification.
-    docs/your-code.md and docs/services.md describe the rest. Wrong arguments are reported when the test runs.
+    docs/your-code.md is the guide, and docs/adapters.md describes views, messages and faults. Each run gets a new
+    instance of the class. A subclass keeps the arguments of its base. Wrong arguments are reported when the test runs.
+    The methods are:
+
+    - `start(self, me)` starts a node's tasks or threads, at first and after each crash, and returns the node, which may
+      be any object. It may be async. `me.role` is the node's role.
+    - `view(self, node)` returns a dict of the specification's variables, or None in the middle of a step. Without a
+      specification it is optional. `view_by_key(self, node)` may take its place, and returns such a dict for each key.
+    - `client(self, node, random)` makes a request, at random times and on any node. It may be async, or block. This
+      method and the following ones are optional.
+    - `view_message(self, sender, receiver, data)` decodes what a node sends. With its inverse,
+      `make_message(self, sender, receiver, message, request)`, the specification plays the peers (docs/peers.md).
+    - `check(self, nodes)` has assertions for after each step. `nodes` maps names to the nodes that are up. If a timer
+      changes an attribute that assertions read after 40 seconds, some faults last that long.
+    - `finish(self, nodes)` has assertions for when all faults have ended and 20 time scales have passed, or more after
+      a long fault.
+    - `close(self)` frees resources at the end of a run.
+
+    :param spec: A path from the folder of the calling file, or a name in the library. Without it, only assertions and
+        exceptions are checked.
+    :param role: The role of the nodes, by default the only one.
+    :param nodes: A count, which gives `n1`, `n2` and so on, or a list of names. The default is 3.
+    :param roles: The nodes of several roles: `{"Coordinator": 1, "Participant": 3}` gives `coordinator1`,
+        `participant1` and so on. Lists of names work too.
+    :param model: The model that gives the sizes and constants which `settings` leave out.
+    :param flaws: Declared flaws to tolerate, so that the search gets past a known deviation.
+    :param faults: A dict that turns faults on or off, or a list of the only ones. `{"crash": False}` turns off all
+        three kinds of crash.
+    :param ignore: Classes of exceptions that the program may leave unhandled. For a class that `me.load` imports, give
+        its name, such as `"redis.LockError"`.
+    :param runs: The length of the search, unless the command line gives one. The default is 200, and up to 1,000 if
+        runs are short. Runs with played peers come on top.
+    :param steps: A run ends after this many steps that send something or change a view.
+    :param timescale: The program's typical timeout in seconds. By default it is measured, which can vary for a slow
+        program; with services it is 1. At 1, a message takes up to 20 ms, most faults last a few seconds, and a run
+        lasts 8 to 30 seconds.
+    :param timer_only: Actions that may change a view only in a step that a timer began. Do not list `expire` if the
+        program also expires a lease when a request finds it too old.
+    :param services: Simulated servers, as in `{"cache": "redis"}` (docs/services.md).
+    :param rule_out: Leniencies that no run may need, such as `"late_sends"` (docs/dev/matching.md).
+    :param isolate: With False, all runs share one process (docs/dev/simulator.md).
+    :param then: The actions that may follow another step in one event, or repeat as in a batch. A node that counts its
+        own vote needs the handler, as in `"on_Vote"`. The default is none, except for some files of the library, whose
+        example adapters state it. A list replaces the default.
+    :param client_only: Actions that may change a view only once for each call of `asks_for`.
+    :param settings: Sizes and constants of the specification, by name. `bounds=[...]` lists further constants that only
+        keep a model finite; with it, none is guessed. `byzantine` is the number of played peers that lie, by default as
+        in the default model; without `make_message` it must be 0.
     """
     import os
     import sys

@@ -1,5 +1,7 @@
 """Model-based testing with Hypothesis: calls the user's code along runs that the specification allows.
 
+::
+
     @pyspec.stateful("specs/lock.pspec", model="ci")
     class TestLock:
         def start(self):                    # before each run; `self.model` is the loaded model
@@ -12,6 +14,19 @@
 An action without a method is not driven, unless its name is in `silent`: such steps happen in the specification alone.
 Where an action has several outcomes, the code agrees if it agrees with one of them. Methods are also called when
 their action is disabled, and must then leave the state as it is. `try_disabled` may limit that to some actions.
+
+`stop(self)` is called after each run. The other methods are named and called as follows:
+
+- An action of a role may take the acting node as `node`, or as `self_` if the action has a parameter `node`.
+- The handler of a message `M` is called `on_M`, and gets `msg`. In a `fifo` network it also gets `sender`, and `msg` is
+  optional.
+- If several roles have an action `time_out`, that of `Server` is called `Server_time_out`.
+- An action that is named like a Python keyword, `start`, `check` or `stop` gets a trailing underscore.
+
+A disabled action is tried with all values of its parameter types, up to 1,000 combinations. Beyond that, or for an
+integer parameter `x in SET`, only the set's current elements and the arguments that were enabled earlier in the run are
+tried. A handler is tried with the messages in the network that no handler accepts. Faults are not tried, and neither
+are the handlers of `fifo` networks.
 """
 
 from __future__ import annotations

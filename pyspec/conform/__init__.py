@@ -1,6 +1,17 @@
 """Trace validation: checks that a program's log is a behaviour of a specification.
 
-`pyspec.conform.verdict.session` has the entry points and an example.
+To validate files, call `pyspec.run.validate`, or `load_mapping(SPEC, FILE).validate(FILES)`. A session validates events
+as they happen. It cannot recheck its result, or test a guessed bound::
+
+    from pyspec.conform import make_mapping
+
+    rule = '[event.granted]\\naction = "acquire"\\nwith = { c = "client" }\\nafter = { token = "token" }'
+    mapping = make_mapping("specs/fenced_lock.pspec", rule)
+    session = mapping.session(sizes={"Client": ["ann", "bob"]})  # there is no log to take the sizes from
+    assert session.feed({"event": "granted", "client": "ann", "token": 1}) is None
+    rejection = session.feed({"event": "granted", "client": "bob", "token": 1})
+    assert rejection is not None and rejection.cause == "value"
+    assert not session.finish().accepted
 """
 
 from pyspec.conform.following.moments import Limits

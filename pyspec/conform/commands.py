@@ -41,5 +41,12 @@ def validate(spec: str, traces: tuple[str, ...], **given: Any) -> int:
 
     A TRACE is a file, or a folder with the files of one trace. Without --map, each file is a trace in ITF, as
     `simulate --save` and Quint write it. See docs/trace-validation.md.
+
+    An ITF trace must begin in an initial state, and each later state must follow by at most one step: by the action
+    that it names, if SPEC has that. Properties are not evaluated. Sizes and names come from the model, as in -c
+    'Client={ann, bob}'. Variables that the trace lacks are inferred, and one that SPEC lacks gives exit code 3. Quint's
+    names are translated: main::raft::term matches Server.term, and WaitingForGrant matches waiting_for_grant.
+
+    The exit code is also 3 if an acceptance is in doubt, as when the sizes in a log violate an `assume`.
     """
     return call(run.validate, spec, traces, **given).exit_code

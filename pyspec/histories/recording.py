@@ -1,4 +1,10 @@
-"""Records client histories for `pyspec trace linearizable` and `pyspec trace transactions`."""
+"""Records client histories for `pyspec trace linearizable` and `pyspec trace transactions`.
+
+A client is any object with `read(key)` and `write(key, value)`, for the default workload `registers`, or with
+`txn(value)`, for `record(..., workload=lists)`. `pyspec.observe.clients` has `Redis` for both; `ZooKeeper`, `MongoDB`
+and `Etcd` for registers; and `MySQL` for lists, with one connection for each thread. A call that raises an exception is
+recorded as `info`. For a workload of your own, record each call with `History.call`.
+"""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ from pyspec.model.data.values import Rec
 
 #: The most steps that receive no message, come no closer to the next view, and exceed a variable's headroom
 #: (headroom.py). The count starts again after each message that does not come closer either.
-#: This limit is part of the definition of the check (docs/matching.md), so reaching it is not giving up.
+#: This limit is part of the definition of the check (docs/dev/matching.md), so reaching it is not giving up.
 DETOURS = 2
 #: The most states that the exact form visits for one change, and that it keeps afterwards.
 VISITS = 3000

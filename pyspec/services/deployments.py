@@ -1,4 +1,30 @@
-"""How a service is deployed, and which faults follow from that."""
+"""How a service is deployed, and which faults follow from that.
+
+docs/services.md is the guide. A pass names the deployment as an assumption. Services are independent of each other, so
+name several for Redlock, but one for a whole ensemble. In `start`, `me.services["name"]` has `url`, `host`, `port` and
+`read()`. The other methods, except `__init__`, find it in `self.services`. Only `start`, `client` and what they start
+can use a client. Calls of `client` overlap, also on one node.
+
+Put assertions in `check` or `finish`, where no `except` of the program can swallow them. Keep a flag such as "is in the
+critical section" on the node, which a crash removes, since a crash runs no `finally` block. With a specification, show
+all of its variables in `view`, or a real bug often gives `unknown`. `view_message` does not see the traffic with a
+service.
+
+Unhandled exceptions are treated as follows:
+
+- A connection error or a timeout of the service's client is allowed. If `start` raises it, the node starts again.
+- An error reply, the `KeyError` of a failed lookup, and any other exception that ends a thread fail the run.
+- Another exception in `client`, such as `READONLY`, `UNBLOCKED` or a failed write concern, gives a warning.
+
+`finish` is called 20 seconds after the last fault, and if it fails, again two minutes later. `timescale` multiplies
+these times. The program then gets a last period of ten minutes, or of as many more steps as `steps` says. A recovery in
+that period gives the warning W0881. But if `finish` becomes true just as a Redis key expires, the run still fails,
+since that may be a stale cache entry. To compare times, use `time.time()` or `datetime.now()`.
+
+Every deployment has the faults `lost_reply` and `outage`. Data and sessions survive an outage. Different faults can
+have the same effect: a `partition` also loses replies, and any long fault lets a session expire. To rule an effect out,
+list only the faults that you want; `faults=[]` leaves only races.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +60,36 @@ class Deployment(ABC):
 
 @dataclass(frozen=True, kw_only=True)
 class Redis(Deployment):
-    """A master with asynchronous replicas behind one address; without replicas, one server with an append-only file."""
+    """A master with asynchronous replicas behind one address; without replicas, one server with an append-only file.
+
+    Its `url` is `redis://name:6379`. `read()` gives a hash, a sorted set or a stream as a dict, and `read(db=1)` reads
+    another database. With `sentinel`, a Sentinel answers on port 26379 of the same host. Each failover then moves the
+    master between ports 6379 and 6380, and the old one becomes a replica.
+
+    The faults follow the pages on replication, persistence, scripting and distributed locks in Redis's manual:
+
+    - `outage` also makes the server forget its scripts.
+    - `expiry_in_pause` pauses a node for up to an hour.
+    - `failover`, with replicas, forgets up to eight writes of the last five seconds, newest first. A script or
+      transaction is one write. A connection's writes survive once its `WAIT` has reached all replicas. Turning it off
+      turns off the next two as well.
+    - `silent_master` gives open connections no reply and no reset, until a timeout or keepalive of the client ends
+      them. After a time, new ones reach the successor.
+    - `demotion` keeps the old connections. Writes on them get `READONLY`; a blocked command gets `UNBLOCKED`, and its
+      connection closes. A failure that needs this fault gives `unknown` (U0883), unless `faults` names it or there is a
+      Sentinel.
+    - `unsynced_restart`, without replicas or `appendfsync="always"`, can forget the writes of the last second. With
+      `appendonly=False` it can forget all of the last hour.
+
+    It acts as Redis 8.8, with the commands of fakeredis: transactions, Lua, blocking commands, streams and pub/sub. It
+    also has `WAIT`, and `SENTINEL MASTERS`, `MASTER`, `REPLICAS` and `GET-MASTER-ADDR-BY-NAME`. It accepts any
+    password. It lacks Sentinel's events and other commands, Cluster, keyspace notifications, `SET` with `IFEQ`,
+    `CONFIG` and most administration; and in Lua `cmsgpack`, `struct`, `bit` and `#!`.
+
+    It restarts empty only with `appendonly=False`, and its replicas always answer `WAIT`. Without a Sentinel, a new
+    master has the address of the old one. The Sentinel never fails and lists no replicas, and a read from an old master
+    is never stale.
+    """
 
     kind = "redis"
     port = 6379
@@ -78,7 +133,15 @@ class Redis(Deployment):
 
 @dataclass(frozen=True, kw_only=True)
 class ZooKeeper(Deployment):
-    """An ensemble, or a standalone server."""
+    """An ensemble, or a standalone server.
+
+    Its `url` is `name:2181`. It acts as ZooKeeper 3.9, with what the `zab` cluster has (docs/dev/clusters.md), and so
+    runs kazoo's recipes. Session timeouts are from 4 to 40 seconds. It lacks `reconfig`, SASL and znodes with a TTL.
+
+    The faults follow the Programmer's Guide. At a `session_expiry`, the node's ephemeral znodes go and the watches of
+    others fire; the node learns of that when it reconnects. With several servers, `stale_read` lets followers lag for
+    up to five seconds. A client's reads never go back, and are current after its own write or `sync`.
+    """
 
     kind = "zookeeper"
     port = 2181
@@ -98,7 +161,23 @@ class ZooKeeper(Deployment):
 
 @dataclass(frozen=True, kw_only=True)
 class MongoDB(Deployment):
-    """A replica set whose default write concern is "majority"."""
+    """A replica set whose default write concern is "majority".
+
+    Its `url` is `mongodb://name:27017`, and includes the `password`, which is checked by SCRAM-SHA-256. The set is
+    called `rs0`, and a client that asks for another finds no server.
+
+    The faults follow MongoDB's manual. A `retried_write` gets its first reply. The others need several members. At a
+    `step_down`, writes that wait for a majority fail, although they may stay. A `rollback` undoes up to eight writes.
+    With `stale_read`, a read at a secondary, or a majority read after `w=1`, misses writes for up to five seconds.
+
+    It acts as MongoDB 7, with what the `replica_set` cluster has (docs/dev/clusters.md). It adds `$currentDate`,
+    `$regex`, `$type` with the usual names, `$expr` with comparisons and arithmetic on numbers, updates of `a.0` and
+    `a.$`, and sparse, partial and TTL indexes. It lacks transactions, change streams, users and roles, `$rename`,
+    `$slice`, `$[]`, `arrayFilters` and updates by a pipeline.
+
+    No other write falls within `update_many` or `bulk_write`. Single upserts do race: without a unique index, two can
+    both insert. With one, the later gets a duplicate key error, unless its filter is exactly the index's key.
+    """
 
     kind = "mongodb"
     port = 27017

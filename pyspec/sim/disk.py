@@ -1,4 +1,4 @@
-"""What a node's disk keeps when the power fails (the model is described in docs/simulator.md).
+"""What a node's disk keeps when the power fails (the model is described in docs/dev/simulator.md).
 
 The files are real. Beside them, this module records each file's durable content, its unsynced changes, and the
 unsynced changes of names. A power loss rewrites the real files from that record.

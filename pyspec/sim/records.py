@@ -16,7 +16,7 @@ Origin = Literal["job", "discarded job"]
 #: SQLite is out of reach. An executor job ends within its step, and a wait with a timeout blocks the whole node.
 #: Version 2 allows much that Python or Linux does not: see `Machine.is_strict`.
 #: Up to version 3, no node runs between two accesses of another to a file that they share.
-#: Up to version 4, none runs before another creates a file that it has found absent; docs/simulator.md has the rest.
+#: Up to version 4, none runs before another creates a file that it has found absent. See docs/dev/simulator.md.
 #: Version 6 behaves as 5 does. Its schedules may have played nodes.
 MODEL_VERSION = 6
 

@@ -122,6 +122,9 @@ def build_mapping(
     """The MAPPING for a campaign in which clients make these `calls`, each a function and its arguments.
 
     `spec` is the path of a specification of the results.
+
+    In its arguments and results, a string stands for the member of an enum, and a list for a sequence. Without `spec`,
+    results are not checked.
     """
     if not calls or not all(isinstance(call, tuple | list) and call for call in calls):
         raise LoadError("`calls` must list a function and its arguments for each call, as in [(push, 1), (pop,)]")

@@ -57,7 +57,7 @@ def test_each_option_is_listed_once_under_its_purpose(name: str) -> None:
 def test_help_that_names_a_page_says_where_it_is() -> None:
     texts = {path: context.get_help() for path, context in all_commands(1000).items()}
     pages = {path: re.findall(r"docs/([\w/-]+\.md)", text) for path, text in texts.items()}
-    assert pages["pyspec refine"] == ["your-code.md", "refinement.md"]
+    assert pages["pyspec refine"] == ["your-code.md", "dev/campaigns.md"]
     assert not [path for path in texts if pages[path] and str(manual_folder()) not in texts[path]]
     assert not [page for named in pages.values() for page in named if not (manual_folder() / page).is_file()]
 

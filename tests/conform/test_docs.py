@@ -1,13 +1,16 @@
-"""What docs/trace-validation.md shows besides commands: the code runs, the mappings fit their specification."""
+"""What is documented about logs and histories: the code runs, and no key, level, model or limit is missing."""
 
 from __future__ import annotations
 
 import re
+import textwrap
 import tomllib
 from pathlib import Path
 
 import pytest
 
+from pyspec import conform
+from pyspec.base.codes import codes
 from pyspec.base.limits import MOST_DEPTH, MOST_DIGITS
 from pyspec.base.text import MOST_BYTES, MOST_CHARACTERS
 from pyspec.conform import make_mapping
@@ -17,22 +20,24 @@ from pyspec.histories.operations.times import MOST_TIME_DIGITS
 from tests.conform.walks import ROOT
 from tests.library import library_path
 
-PAGE = (ROOT / "docs" / "trace-validation.md").read_text(encoding="utf-8")
-MAPPINGS = (ROOT / "docs" / "log-mappings.md").read_text(encoding="utf-8")
+MAPPINGS = (ROOT / "docs" / "log-mappings.md").read_text(encoding="utf-8") + conform.log.__doc__
 
 
-def section(title: str) -> str:
-    return PAGE.partition(f"\n## {title}\n")[2].partition("\n## ")[0]
+def run_example(docstring: str) -> None:
+    """Run the block of code that follows `::`."""
+    (code,) = re.findall(r"::\n\n((?:    .*\n|\n)+)", docstring)
+    assert "assert" in code
+    exec(textwrap.dedent(code), {})
 
 
 def test_the_python_example(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
-    (code,) = re.findall(r"```python\n(.*?)```", section("From Python"), re.DOTALL)
-    exec(code, {})
+    run_example(conform.__doc__)
 
 
 def test_rules_that_are_shown_are_those_of_the_whole_mapping() -> None:
-    (shown,) = re.findall(r"```toml\n(.*?)```", section("Mapping another Raft implementation"), re.DOTALL)
+    page = (ROOT / "docs" / "dev" / "conform.md").read_text(encoding="utf-8")
+    (shown,) = re.findall(r"```toml\n(.*?)```", page, re.DOTALL)
     whole = tomllib.loads((ROOT / "specs" / "logs" / "etcd_raft.toml").read_text(encoding="utf-8"))["event"]
     assert all(rule in whole for rule in tomllib.loads(shown)["event"])
 
@@ -54,20 +59,20 @@ def test_every_key_of_a_mapping_is_described() -> None:
         assert f"[{name}]" in MAPPINGS, name
 
 
-def test_the_page_on_transactions_runs_and_has_every_level() -> None:
-    from pyspec.histories.transactions import NAMES
+def test_the_text_on_transactions_runs_and_has_every_level() -> None:
+    from pyspec.histories import transactions
 
-    text = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
-    (code,) = re.findall(r"```python\n(.*?)```", text.partition("\n## From Python\n")[2], re.DOTALL)
-    exec(code, {})
-    assert [name for name in NAMES if f"`{name}`" not in text] == []
+    run_example(transactions.__doc__)
+    assert [name for name in transactions.NAMES if f"`{name}`" not in transactions.__doc__] == []
 
 
 def test_the_limits_are_stated() -> None:
-    histories = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
-    shared = [f"{MOST_DEPTH} levels", f"{MOST_DIGITS:,} digits", f"{MOST_CHARACTERS:,} characters"]
-    assert all(limit in histories for limit in [*shared, f"{MOST_BYTES >> 30} GiB", f"{MOST_TIME_DIGITS} digits"])
-    assert all(limit in MAPPINGS for limit in [*shared, f"{MOST_MAPPING_BYTES >> 20} MiB", f"{MOST_PATH} characters"])
+    histories, mappings, logs = (codes()[code].explanation for code in ("E0834", "E0821", "E0825"))
+    shared = [f"{MOST_DEPTH} levels", f"{MOST_DIGITS:,} digits"]
+    line = f"{MOST_CHARACTERS:,} characters"
+    assert all(limit in histories for limit in [*shared, line, f"{MOST_BYTES >> 30} GiB", f"{MOST_TIME_DIGITS} digits"])
+    assert all(limit in mappings for limit in [*shared, f"{MOST_MAPPING_BYTES >> 20} MiB", f"{MOST_PATH} characters"])
+    assert all(limit in logs for limit in [*shared, line])
 
 
 def test_every_model_is_described() -> None:

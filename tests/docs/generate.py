@@ -75,10 +75,24 @@ def write_api_page() -> str:
             elif inspect.isfunction(value):
                 entries.append(f".. autofunction:: {name}")
         parts += [f"## {title}", "\n".join(["```{eval-rst}", *entries, "```"])]
+    for name in DESCRIBED_MODULES:
+        members = ["   :members:"] if name in WITH_MEMBERS else []
+        parts += [f"## {name}", "\n".join(["```{eval-rst}", f".. automodule:: {name}", *members, "```"])]
     return "\n\n".join(parts) + "\n"
 
 
 PUBLIC_MODULES = ("pyspec", "pyspec.run", "pyspec.draw")
+#: The manual sends its readers to the docstrings of these modules.
+WITH_MEMBERS = ("pyspec.services.deployments",)
+DESCRIBED_MODULES = (
+    "pyspec.statemachine",
+    *WITH_MEMBERS,
+    "pyspec.check.testgen",
+    "pyspec.conform",
+    "pyspec.conform.log",
+    *(f"pyspec.histories.{name}" for name in ("operations", "linear", "transactions", "recording")),
+    "impl.raft.embedded",
+)
 RETURNED_CLASSES = [
     *(f"pyspec.check.statemodel.{name}" for name in ("StateModel", "Choice", "NotEnabled")),
     "pyspec.model.data.state.State",
@@ -116,7 +130,7 @@ PAGES: dict[str, Callable[[], str]] = {
     "docs/library.md": library.page,
     "specs/chain.txt": proof_chain.write_table,
     **{f"specs/{system.name}/README.md": partial(library.write_folder_page, system) for system in list_systems()},
-    **{f"docs/systems/{page}.md": partial(proof_chain.write_system_page, page) for page in proof_chain.SYSTEM_PAGES},
+    "docs/dev/campaigns.md": proof_chain.write_campaigns_page,
     "docs/site/api.md": write_api_page,
     "docs/dev/architecture.md": write_architecture_page,
     "docs/editors/vscode/syntaxes/pspec.tmLanguage.json": grammar,

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
-from pyspec.base.library import find_in_library, in_folders, list_systems, name_in_library
+from pyspec.base.library import find_in_library, in_folders, name_in_library
 from pyspec.lang import core
 from pyspec.refine.loading import find, protocols
 from pyspec.refine.unevaluated import list_further
@@ -44,8 +44,6 @@ _SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock"
 _CAVEATS = {
     "redis_lock": "Of these, mutual_exclusion needs timely clients, which the tests of the code do not assume",
 }
-#: The implementations on each page of docs/systems.
-SYSTEM_PAGES = {system.page: sorted(system.implementations) for system in list_systems() if system.page}
 _TABLE_HEAD = """\
 # Every proof for any size, and the implementation that it covers. `make docs` writes this file with
 # tests/docs/proof_chain.py; the Makefile reads it.
@@ -55,9 +53,7 @@ _TABLE_HEAD = """\
 # open: the guarantees of `tested` that the proof leaves out.
 #
 """
-_COVERAGE_HEAD = (
-    "| our implementation | is [tested against](../refinement.md#further-specifications) | no specification covers |\n"
-)
+_COVERAGE_HEAD = "| our implementation | is tested against | no specification covers |\n"
 _MARKDOWN_HEAD = "| specification | implementation tested against it | proof for any size | guarantees proved |\n"
 
 
@@ -200,11 +196,11 @@ def write_markdown() -> str:
     return table
 
 
-def write_system_page(page: str) -> str:
-    """A page of docs/systems, with its table of implementations brought up to date."""
-    text = (ROOT / "docs" / "systems" / f"{page}.md").read_text(encoding="utf-8")
-    text, count = re.subn(rf"{re.escape(_COVERAGE_HEAD)}(\|.*\n)*", _write_coverage(SYSTEM_PAGES[page]), text)
-    assert count == 1, f"{page}.md needs the head of the table: {_COVERAGE_HEAD}"
+def write_campaigns_page() -> str:
+    """docs/dev/campaigns.md, with its table of implementations brought up to date."""
+    text = (ROOT / "docs" / "dev" / "campaigns.md").read_text(encoding="utf-8")
+    text, count = re.subn(rf"{re.escape(_COVERAGE_HEAD)}(\|.*\n)*", _write_coverage(protocols()), text)
+    assert count == 1, f"campaigns.md needs the head of the table: {_COVERAGE_HEAD}"
     return text
 
 

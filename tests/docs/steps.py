@@ -81,7 +81,7 @@ def pattern(lines: list[str]) -> re.Pattern[str]:
 
 def write_examples(folder: Path) -> None:
     """Write the core and the mapping that the manual shows."""
-    for page in ("clusters.md", "refinement.md"):
+    for page in ("dev/protocols.md", "dev/campaigns.md"):
         for step in commands((ROOT / "docs" / page).read_text(encoding="utf-8")):
             if isinstance(step, Edit) and step.what.startswith("file "):
                 step.apply(folder)

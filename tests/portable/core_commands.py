@@ -215,7 +215,7 @@ def test_a_file_is_replaced_once_its_reader_is_done() -> None:
 
 
 def test_a_rejected_log_that_is_still_open_keeps_its_verdict() -> None:
-    page = (home() / "docs" / "observers.md").read_text("utf-8")
+    page = (home() / "docs" / "dev" / "observers.md").read_text("utf-8")
     follow(page.split("\n## PostgreSQL\n")[1].split("\n## ")[0])
 
 

@@ -38,7 +38,7 @@ def command() -> None:
 
     `pyspec refine test_mine.py` checks your own program: see `pyspec refine test --help` and docs/your-code.md.
     `maelstrom` runs nodes in any language. The other commands check protocol cores that have a mapping: see
-    docs/refinement.md.
+    docs/dev/campaigns.md.
 
     Exit codes: 0 no violation found, 1 a step or a property failed, 2 the command line is wrong, 3 the time was up
     before everything within the bounds was covered.

@@ -34,6 +34,11 @@ def command(target: str, **given: Any) -> int:
 
     The word `test` may be left out: `pyspec refine test_mine.py --seconds 60`. See docs/your-code.md.
 
+    A seed gives the same runs with any number of processes. The seconds are divided among the file's classes, and a run
+    that lasts five seconds beyond them is cut and judged so far. Shrinking a failure takes further time. Failing
+    schedules are saved in .pyspec beside FILE. After Ctrl-C you get the failure as it was found, or else the verdict
+    `unknown`, which fails under pytest.
+
     Exit codes: 0 no run failed, 1 a run failed, 2 the adapter or the command line is wrong, 3 the checker could not
     decide a run.
     """

@@ -41,5 +41,8 @@ def command(workload: str, program: tuple[str, ...], **given: Any) -> int:
 
     Exit codes: 0 the history is consistent, 1 it is not, 2 a node broke the protocol or the command line is wrong, 3 no
     verdict.
+
+    Nodes may use the services lin-kv, seq-kv, lww-kv and lin-tso. A request times out after a second. There is no
+    verdict if no client read a written value, or if the check ran out of time.
     """
     return call(run.maelstrom, workload, program, **given).exit_code
