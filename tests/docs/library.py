@@ -37,7 +37,7 @@ site (`make docs`) says which lemma is missing."""
 CHAIN = """## From the code to a proof
 
 The implementations run as [clusters](clusters.md). They are tested, not proved.
-[Refinement testing](refinement.md) compares the steps of each with a specification, whose safety guarantees are
+[Refinement testing](dev/campaigns.md) compares the steps of each with a specification, whose safety guarantees are
 proved for any number of nodes. Liveness is
 [proved by a rank](proving-liveness.md) where a row says so, and otherwise only model checked.
 
