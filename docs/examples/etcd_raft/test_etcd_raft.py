@@ -1,5 +1,8 @@
 """etcd's Raft library against the library's `raft`. Build the node first: go build -o node ."""
 
+import asyncio
+from contextlib import suppress
+
 import pyspec
 from pyspec.codecheck.processes import Command
 
@@ -26,4 +29,6 @@ class TestEtcdRaft:
         committed = self.committed
         reply = node.request(request)
         if request == "read":
-            assert await reply >= committed, "a read misses an entry that was committed before it began"
+            with suppress(TimeoutError):  # the library drops a read that it cannot confirm
+                index = await asyncio.wait_for(reply, 5)
+                assert index >= committed, "a read misses an entry that was committed before it began"

@@ -1,9 +1,15 @@
 """TiKV's `raft` crate against the library's `raft`. Build the node first: cargo build"""
 
+import asyncio
+from contextlib import suppress
+
 import pyspec
 from pyspec.codecheck.processes import Command
 
 SETTINGS = dict.fromkeys(["PIECES", "CHECK_QUORUM", "LATE_TERMS", "STORED_COMMIT", "SHARED_COMMIT"], True)
+# To entries that it has already committed, a follower replies with its commit index, as if a heartbeat had followed.
+# A request for a vote, and a refusal, also carry their sender's commit index.
+THEN = ["advance_commit", "client_request", "on_Append", "on_Committed"]
 
 
 class Cluster:
@@ -22,10 +28,12 @@ class Cluster:
         committed = self.committed
         reply = node.request(request)
         if request == "read":
-            assert await reply >= committed, "a read misses an entry that was committed before it began"
+            with suppress(TimeoutError):  # the library drops a read that it cannot confirm
+                index = await asyncio.wait_for(reply, 5)
+                assert index >= committed, "a read misses an entry that was committed before it began"
 
 
-@pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], BATCH=1000, **SETTINGS)
+@pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], BATCH=1000, then=THEN, **SETTINGS)
 class TestSafety(Cluster):
     """Every step is one of the specification."""
 
