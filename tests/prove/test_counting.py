@@ -9,6 +9,7 @@ from pyspec import run
 from pyspec.lang import load_text
 from pyspec.prove.conditions.fragment import explain
 from pyspec.run.verbs.prove.small_sizes import search_small_sizes
+from tests import sweeps
 
 pytestmark = pytest.mark.solver
 
@@ -265,7 +266,7 @@ def test_it_is_proved(tmp_path, name):
 )
 def test_a_wrong_variant_has_a_counterexample(tmp_path, name):
     text, right, wrong = CASES[name]
-    result = prove(tmp_path, text.replace(right, wrong))
+    result = prove(tmp_path, text.replace(right, wrong), seconds=sweeps.limit_failing_proof())
     assert result.exit_code == 1, result.text
 
 

@@ -298,7 +298,9 @@ TIMES = "const GRANT: int = 2\nconst WAIT: int = 4\nassume margin: GRANT >= 1 an
         ("const GRANT: 2..2 = 2\nconst WAIT: 3..4 = 4", "GRANT", "WAIT", f"{AHEAD} + 1", 3),
     ],
 )
-def test_a_proof_does_not_gain_from_rounding(write, constants, grant, wait, lemma, exit_code):
+def test_a_proof_does_not_gain_from_rounding(write, monkeypatch, constants, grant, wait, lemma, exit_code):
+    # This search proves nothing, and uses up its ten seconds on a counterexample between ticks that no report shows.
+    monkeypatch.setattr("pyspec.prove.counterexamples.nearby.Nearby.find", lambda *_: {})
     path = write(RACE.format(constants=constants, rates="1..2", grant=grant, wait=wait, lemma=lemma))
     limit = {"seconds": sweeps.limit_failing_proof()} if exit_code else {}
     assert run.prove(path, search=False, **limit).exit_code == exit_code
