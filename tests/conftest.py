@@ -10,12 +10,15 @@ import sys
 import tempfile
 from collections import Counter
 from collections.abc import Sequence
+from functools import lru_cache
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
 
+from pyspec.base.library import home
+from pyspec.lang.text import parser
 from pyspec.native.search import build
 from tests import core_validator, levels, sweeps
 from tests.browser import browser  # noqa: F401  a fixture
@@ -48,11 +51,20 @@ class PlainImporter:
         return PathFinder.find_spec(name, path) if name.startswith("pyspec.") else None
 
 
+def keep_library_parsed() -> None:
+    """Gives the library's files a cache of their own. The tests' small texts would push them out of the parser's."""
+    parse = parser._parsed
+    parse_once = lru_cache(maxsize=512)(parse)
+    library = str(home() / "specs")
+    parser._parsed = lambda source: (parse_once if source.file.startswith(library) else parse)(source)
+
+
 def pytest_configure(config: pytest.Config) -> None:
     """Keep tests out of the user's cache. All processes of a run share a temporary one, so C is compiled once."""
     if (rewriter := config.pluginmanager.rewrite_hook) in sys.meta_path:
         sys.meta_path.insert(sys.meta_path.index(rewriter), PlainImporter())
     core_validator.validate_after_every_pass()
+    keep_library_parsed()
     gc.set_threshold(400_000, 20, 20)  # as the command does
     if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
         # Shells ignore SIGINT in background jobs, and the programs that tests interrupt would inherit that.

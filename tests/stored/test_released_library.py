@@ -105,7 +105,11 @@ def start_session(file: str) -> Session:
 
 
 @each_protocol("report")
-def test_a_saved_counterexample_opens(release: str, file: str, report: dict[str, Any], tmp_path: Path) -> None:
+def test_a_saved_counterexample_opens(
+    release: str, file: str, report: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # `draw` would load the session's file a second time.
+    monkeypatch.setattr("pyspec.run.search.runner.load", lambda _: start_session(file).spec)
     saved = tmp_path / "saved.json"
     saved.write_text(json.dumps(report), encoding="utf-8")
     steps = report["properties"][0]["trace"]["steps"]
