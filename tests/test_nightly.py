@@ -16,6 +16,7 @@ import pytest
 
 from tests import sweeps
 from tests.nightly import DOES_NOT_APPLY
+from tests.waiting import WAIT_LIMIT
 
 pytestmark = pytest.mark.processes
 
@@ -164,6 +165,17 @@ def test_a_night_goes_on_after_a_failure_and_fails(tmp_path: Path) -> None:
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert done.returncode == 1
     assert re.findall(r"(\w+) +(passed|FAILED)", done.stdout) == [("bad", "FAILED"), ("good", "passed")]
+
+
+@pytest.mark.parametrize(("last", "result"), [("true", "passed"), ("false", "FAILED")])
+def test_a_part_runs_beside_the_later_ones_and_counts(tmp_path: Path, last: str, result: str) -> None:
+    os.mkfifo(tmp_path / "pipe")  # neither end opens without the other
+    (tmp_path / "Makefile").write_text(f"reader:\n\t@cat pipe; {last}\nwriter:\n\t@echo received >pipe\n")
+    command = ["bash", ROOT / ".ci/parts", "+reader", "writer"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=WAIT_LIMIT)
+    assert "received" in done.stdout
+    assert re.findall(r"(\w+) +(passed|FAILED)", done.stdout) == [("writer", "passed"), ("reader", result)]
+    assert done.returncode == (result == "FAILED")
 
 
 def test_a_shard_out_of_range_is_a_usage_error(tmp_path: Path) -> None:
