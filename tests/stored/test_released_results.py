@@ -46,15 +46,18 @@ def test_a_snapshot_fits_its_own_specification(
 ) -> None:
     monkeypatch.chdir(checkout(release, tmp_path, ["specs"]))
     Path("counts.txt").write_text(snapshot)
-    result = run.check(follow_move(f"specs/{name}.pspec"), engine="python", snapshot="counts.txt")
-    assert result.exit_code == 0, result.text
+    result = run.check(follow_move(f"specs/{name}.pspec"), model="ci", engine="python", snapshot="counts.txt")
+    assert "snapshot counts.txt: no difference" in result.text
+    # Some earlier files have claims that no model tests. That is now a doubt, with an upgrade step.
+    doubts = {doubt["code"] for doubt in result.to_json()["doubts"]}
+    assert (result.exit_code, doubts) in [(0, set()), (3, {"U0712"})], result.text
 
 
 @each_recorded("snapshot")
 def test_a_snapshot_fits_todays_library(release: str, name: str, snapshot: str, tmp_path: Path) -> None:
     path = tmp_path / "counts.txt"
     path.write_text(re.sub(r"(?m)^specs/(\w+/)?", "/venv/pyspec/bundled/specs/", snapshot))
-    result = run.check(name, engine="python", snapshot=path, max_states=2000)
+    result = run.check(name, model="ci", engine="python", snapshot=path, max_states=2000)
     assert result.ok == (name not in CHANGED[release]), result.text
 
 
