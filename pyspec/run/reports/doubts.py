@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 VACUOUS = "U0801"
 #: The doubts about what a file leaves unchecked. Who names the properties has made that choice.
 _OF_THE_CHOICE = ("U0712",)
+#: The doubts about a claim that holds in every state of the model.
+OF_UNTESTED_CLAIMS = (VACUOUS, *_OF_THE_CHOICE)
 
 
 def list_doubts(report: Mapping[str, Any]) -> list[DiagnosticReport]:
