@@ -6,6 +6,8 @@ import pkgutil
 import re
 from pathlib import Path
 
+from tests.docs.generate import REFERENCES
+
 ROOT = Path(__file__).resolve().parents[2]
 DOTTED = re.compile(r"(?<![\w./@-])(?:pyspec|impl|refinement)(?:\.[A-Za-z_]\w*)+")
 IMPORT = re.compile(r"\bfrom ((?:pyspec|impl|refinement)(?:\.\w+)*) import (\([^)]*\)|\w[\w, ]*)")
@@ -38,6 +40,7 @@ def resolves(name: str) -> bool:
 
 def test_every_name_resolves() -> None:
     shown = {(page.name, name) for page in PAGES for name in list_names(page.read_text(encoding="utf-8"))}
+    shown |= {(page, name) for page, write in REFERENCES.items() for name in list_names(write())}
     assert len({name for _, name in shown}) > 100
     assert sorted((page, name) for page, name in shown if not resolves(name)) == []
 
