@@ -191,13 +191,17 @@ class System:
     def _load(self, module: str, required: Sequence[str]) -> ModuleType:
         file = self.folder / f"{module}.py"
         if not file.is_file():
-            hint = "--demo needs it to run the servers" if module == "drive" else f"see {manual_page('dev/observers.md')}"
+            hint = (
+                "--demo needs it to run the servers" if module == "drive" else f"see {manual_page('dev/observers.md')}"
+            )
             raise unfit(f"this folder has no {file.name}", self.folder, hint)
         package = f"pyspec.observe.{self.folder.name}" if self._is_bundled else _as_package(self.folder)
         with self.user_errors(file.name):
             loaded = importlib.import_module(f"{package}.{module}")
         if missing := [name for name in required if not hasattr(loaded, name)]:
-            raise unfit(f"this file does not define {', '.join(missing)}", file, f"see {manual_page('dev/observers.md')}")
+            raise unfit(
+                f"this file does not define {', '.join(missing)}", file, f"see {manual_page('dev/observers.md')}"
+            )
         return loaded
 
 

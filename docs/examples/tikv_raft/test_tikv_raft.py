@@ -33,7 +33,9 @@ class Cluster:
                 assert index >= committed, "a read misses an entry that was committed before it began"
 
 
-@pyspec.implements("raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], BATCH=1000, then=THEN, **SETTINGS)
+@pyspec.implements(
+    "raft", faults={"unreliable_send": True}, Value=["noop", "x", "y"], BATCH=1000, then=THEN, **SETTINGS
+)
 class TestSafety(Cluster):
     """Every step is one of the specification."""
 
