@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
-from pyspec.base.library import find_in_library, in_folders, name_in_library
+from pyspec.base.library import find_in_library, in_folders, list_systems, name_in_library
 from pyspec.lang import core
 from pyspec.refine.loading import find, protocols
 from pyspec.refine.unevaluated import list_further
@@ -44,6 +44,8 @@ _SEARCHED_REFINEMENTS = ("multi_voting", "replica_set", "zab_core", "redis_lock"
 _CAVEATS = {
     "redis_lock": "Of these, mutual_exclusion needs timely clients, which the tests of the code do not assume",
 }
+#: The implementations of the system that each page of docs/systems describes.
+SYSTEM_PAGES = {system.page: sorted(system.implementations) for system in list_systems() if system.page}
 _TABLE_HEAD = """\
 # Every proof for any size, and the implementation that it covers. `make docs` writes this file with
 # tests/docs/proof_chain.py; the Makefile reads it.
