@@ -154,6 +154,34 @@ def test_a_vacuous_claim_comes_with_the_actions_that_never_fire(pyspec_command):
     assert "never fired: jump" in pyspec_command("check spec.pspec --engine python -m low", text).out
 
 
+def test_only_the_long_report_names_the_engine(check):
+    assert "Python search" not in check("-m ci").out
+    assert "Python search" in check("-m ci --verbose").out
+
+
+def test_a_run_that_is_longer_than_the_depth_is_explained(pyspec_command):
+    text = "protocol p\nvar x: 0..9 = 0\naction up:\n    when x < 9\n    x += 1\n"
+    text += "lemma low: x < 2\nguarantee invariant safe: x < 6\n"
+    out = pyspec_command("check spec.pspec --engine python", text).out
+    assert "depth 2" in out
+    assert "   x: 5 -> 6" in out
+    assert "the search went on" in out
+
+
+def test_a_violation_comes_without_advice_to_skip_a_claim(pyspec_command):
+    text = COUNTER + "reachable far: x == 9\ninvariant odd: x == 9 implies x < 2\n"
+    out = pyspec_command("check spec.pspec --engine python -m low", text).out
+    assert "unknown U0801" in out
+    assert "skip odd" not in out
+
+
+@pytest.mark.solver
+def test_the_table_of_a_proof_has_no_claim_that_nobody_wrote(pyspec_command):
+    text = "protocol p\nvar x, y: 0..2 = 0\naction up: x = y\ninvariant low: x < 2\n"
+    out = pyspec_command("prove spec.pspec --jobs 1", text + "action same: y = y * 1\n").out
+    assert "no run-time error  proved" in out
+
+
 def test_refine_of_a_specification_names_the_commands_that_were_meant(pyspec_command):
     done = pyspec_command("refine paxos")
     assert done.code == 2

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pyspec.base.scope import ASSERTION, NOT_CHOSEN, VerdictScope
@@ -34,12 +35,13 @@ KIND_WORDS = {
 }
 #: The columns for names in the last line, which scripts read and which is therefore not wrapped.
 LAST_NAMES = 44
+WENT_ON = "the search went on"
 #: How the notes begin that say only how a search went. A short report leaves them out.
 ROUTINE_NOTES = (
     "states that differ by a permutation",
     "no reduction by symmetry",
     "probability of a fingerprint",
-    "the search went on",
+    WENT_ON,
 )
 #: The chance of a fingerprint collision from which even a short report has its notes.
 NOTABLE_RISK = 1e-4
@@ -61,8 +63,8 @@ def heading(report: Report) -> Line:
     return text
 
 
-def numbers(report: Report) -> str:
-    """Returns the line with the counts, the time and the engine."""
+def numbers(report: Report) -> Line:
+    """Returns the line with the counts, the time and the engine. A short report leaves out the engine."""
     seconds = report["seconds"]
     compiling = report["compile_seconds"]
     text = f"{plural(report['distinct'], 'state')}, {count(report['generated'])} generated, depth {report['depth']}"
@@ -70,12 +72,11 @@ def numbers(report: Report) -> str:
     if 0.005 <= compiling <= seconds:  # it can be more if the optimizer ran beside the search
         text += f" ({duration(compiling)} of it compiling)"
     engine = {"native": "native engine", "python": "Python search"}[report["engine"]]
-    text += f"; {engine}"
     if report["threads"] > 1:
-        text += f", {report['threads']} threads"
+        engine += f", {report['threads']} threads"
     if report["peak_bytes"] >= 50_000_000:
-        text += f", {size(report['peak_bytes'])}"
-    return text
+        engine += f", {size(report['peak_bytes'])}"
+    return abridge(wrap(f"  {text}; {engine}"), f"  {text}")
 
 
 def reductions(report: Report) -> list[str]:
@@ -94,7 +95,7 @@ def reductions(report: Report) -> list[str]:
         if any(p["kind"] in LIVENESS for p in report["properties"]):
             out.append("liveness was decided on all states, without the view")
     if report.get("beyond"):
-        out.append(f"the search went on, up to {plural(report['beyond'], 'state')}, to check other properties")
+        out.append(f"{WENT_ON}, up to {plural(report['beyond'], 'state')}, to check other properties")
     if report["collision_probability"] > 1e-9:
         out.append(f"probability of a fingerprint collision: {report['collision_probability']:.1e}")
     return out
@@ -184,7 +185,9 @@ def oddities(out: Printer, report: Report, told: Container[DiagnosticReport] = (
         out.print(wrap(Line.assemble(("  never fired: ", "yellow"), ", ".join(placed), advice)))
     if warnings := [warning for warning in (*report["warnings"], *report.get("doubts", ())) if warning not in told]:
         out.print()
-        diagnostics.show(out, map(diagnostics.from_json, warnings))
+        found = map(diagnostics.from_json, warnings)
+        # The repair of a violation may settle a doubt, so to waive it now would be premature.
+        diagnostics.show(out, (replace(one, remedy=None) for one in found) if _has_violation(report) else found)
 
 
 def expectation_lines(report: Report) -> list[Line]:
@@ -393,12 +396,14 @@ def write(out: Printer, report: Report, *, strict: bool = False, told: Container
 def write_opening(out: Printer, report: Report) -> None:
     """Writes what the search of the report's own model has found."""
     out.print(wrap(heading(report)))
-    out.print(wrap(f"  {numbers(report)}"))
+    out.print(numbers(report))
     is_clean = _is_clean_pass(report)
+    # The counts are those at the first violation, so a later one may lie deeper.
+    is_deeper = any(trace["length"] > report["depth"] for _, trace in violated_traces(report)[:1])
     for note in [*reductions(report), *report.get("notes", [])]:
         line = wrap(Line(f"  {note}", "dim"))
         is_routine = note.startswith(ROUTINE_NOTES) and report["collision_probability"] < NOTABLE_RISK
-        out.print(abridge(line) if is_routine else line)
+        out.print(abridge(line) if is_routine and not (is_deeper and note.startswith(WENT_ON)) else line)
     if not is_clean:
         _write_verdicts(out, report)
     counts_met = [line["met"] and isinstance(line["expected"], int) for line in report["expectations"]]

@@ -35,6 +35,13 @@ MOST_UNTRIED = 8
 MOST_ROWS = 12
 MOST_SHOWN = 4
 
+#: The rows of the claims that nobody has named.
+IMPLICIT = {
+    "defined evaluation": "no run-time error",
+    "within capacities": "no overflow",
+    "deadlock_free deadlock_free": "deadlock free",
+}
+
 STYLES = {
     "proved": "green",
     "undecided": "yellow",
@@ -148,7 +155,7 @@ def _write_table(out: Printer, report: ProofReport) -> None:
     rest = [claim for verdict in ("proved", "not tried") for claim in by_verdict[verdict]]
     if len(rest) > MOST_UNTRIED and "checked" in report:
         rest = []
-    width = min(60, max((len(f"{claim['kind']} {claim['name']}") for claim in (*failed, *rest)), default=0))
+    width = min(60, max((len(_name_row(claim)) for claim in (*failed, *rest)), default=0))
     for claim in failed:
         out.print(_line(claim, width))
     if len(open_claims) > MOST_ROWS:
@@ -167,7 +174,7 @@ def _describe_dependents(dependents: Sequence[ClaimProofReport], width: int) -> 
     needs = list(dict.fromkeys(label for claim in dependents for label in claim["needs"]))
     roots = [label for label in needs if property_of(label) not in names] or needs
     first = dependents[0]
-    label = plain(f"{first['kind']} {first['name']}") if len(dependents) == 1 else plural(len(dependents), "claim")
+    label = _name_row(first) if len(dependents) == 1 else plural(len(dependents), "claim")
     word = "DEPENDS" if len(dependents) == 1 else "DEPEND"
     return Line.assemble(f"  {label:<{width}}  ", (word, "bold yellow"), f" on {name_first(roots, 100 - width)}")
 
@@ -230,12 +237,16 @@ def _why_untried(report: ProofReport) -> str:
     return f"a search of model {searched['model']} ({plural(searched['distinct'], 'state')}) found a violation"
 
 
+def _name_row(claim: ClaimProofReport) -> str:
+    title = f"{claim['kind']} {claim['name']}"
+    return plain(IMPLICIT.get(title, title))
+
+
 def _line(prop: ClaimProofReport, width: int) -> Line:
     verdict = prop["verdict"]
     word = {"proved": "proved", "false": "FALSE", "not inductive": "NOT INDUCTIVE"}.get(verdict, verdict.upper())
     word = "FALSE" if prop["kind"] == "law" and verdict == "not inductive" else word
-    title = "deadlock free" if prop["kind"] == "deadlock_free" else f"{prop['kind']} {prop['name']}"
-    label = f"{plain(title):<{width}}  "
+    label = f"{_name_row(prop):<{width}}  "
     detail = name_place(prop) if verdict in ("not inductive", "undecided") else ""
     if verdict == "undecided" and 0 < prop["proved"] == prop["total"]:
         detail += f" ({prop['proved']} obligations proved; the proof was not finished)"
