@@ -146,7 +146,7 @@ def test_a_counterexample_has_the_description_and_says_when_its_values_hold(pysp
     text += '    "It never falls."\n'
     text += "    x' >= x\n"
     out = pyspec_command("check spec.pspec --engine python", text).out
-    assert '    "It never falls."\n    before step 2, and with a prime after it:\n' in out
+    assert '    "It never falls."\n    in step 2, where x is a value before it' in out
 
 
 def test_a_vacuous_claim_comes_with_the_actions_that_never_fire(pyspec_command):

@@ -14,7 +14,9 @@ from pyspec.prove.conditions.slices import list_actions_without_slices
 from pyspec.prove.stages.agenda import Agenda
 from pyspec.prove.stages.proof import UNBUILT, StagedProof
 from pyspec.run import prove
+from pyspec.run.reports.text import Transcript
 from pyspec.run.verbs import prove as verb
+from pyspec.run.verbs.prove import writing
 
 pytestmark = pytest.mark.solver
 
@@ -141,3 +143,22 @@ def test_only_attempts_that_had_all_their_work_are_skipped(tmp_path: Path, monke
     store.store_failed_attempts(task, solve.solve(task))
     assert store.drop_failed_attempts(task).attempts == task.attempts[2:]
     assert store.drop_failed_attempts(replace(task, seconds=40.0)).attempts == task.attempts
+
+
+@pytest.mark.parametrize(("still_open", "is_explained"), [(1, True), (9, False)])
+def test_open_steps_are_explained_only_if_the_time_went_to_them(tmp_path, still_open, is_explained):
+    report = prove(write(tmp_path), search=False, threads=1).to_json()
+    hard = {"verdict": "undecided", "open": ["positive after grow"]}
+    hard["lost_in"] = [{"where": "action grow", "line": 4, "instances": 9}]
+    claims = [report["properties"][0] | hard | {"name": f"claim{number}"} for number in range(still_open)]
+    out = Transcript()
+    writing.write(out, report | {"properties": claims, "out_of_time": True, "exit_code": 3})
+    assert "nothing has failed" in out.text
+    assert ("The solver gave up" in out.text) == is_explained
+    assert ("--suggest" in out.text) == is_explained
+
+
+def test_a_search_for_lemmas_is_offered_once(tmp_path):
+    text = COUNTER.replace("lemma rising: y > 0", "lemma rising: y > -5")
+    (tmp_path / "counter.pspec").write_text(text)
+    assert prove(tmp_path / "counter.pspec", threads=1).text.count("--suggest") == 1

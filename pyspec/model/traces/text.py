@@ -175,8 +175,8 @@ def _introduce(prop: core.Property, trace: TraceData) -> Iterator[str]:
     """What the author says that a property means, and which state the values below are from."""
     if prop.doc and not prop.serves:
         yield from textwrap.wrap(f'"{" ".join(prop.doc.split())}"', WIDTH - 4)
-    if prop.kind == "step" and len(trace):
-        yield f"before step {len(trace)}, and with a prime after it:"
+    if prop.kind == "step" and len(trace) and not prop.serves:
+        yield f"in step {len(trace)}, where x is a value before it, and x' after it:"
 
 
 def explanation(trace: TraceData) -> list[str]:

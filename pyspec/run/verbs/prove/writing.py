@@ -115,7 +115,9 @@ def _is_only_unfinished(report: ProofReport) -> bool:
 
 def _write_unfinished(out: Printer, report: ProofReport, early: Sequence[ClaimProofReport]) -> None:
     open_claims = list_open(report["properties"])
-    for claim in filter(is_explained, open_claims):
+    # With many open claims, each has had only a first short attempt. That it failed says nothing about the proof.
+    is_stuck = len(open_claims) <= MOST_SHOWN
+    for claim in filter(is_explained, open_claims if is_stuck else ()):
         if not any(_shows_the_same(claim, other) for other in early):
             write_open(out, claim)
     statuses = [one["status"] for one in report["obligations"]]
@@ -123,7 +125,8 @@ def _write_unfinished(out: Printer, report: ProofReport, early: Sequence[ClaimPr
     proved = f"{statuses.count('proved'):,} of {plural(len(statuses), 'obligation')} are proved"
     out.print(Line(f"  {cause}: {proved}, and nothing has failed", "yellow"))
     out.print("  to go on, run it again; unless you pass --no-cache, what is proved is kept")
-    _write_next_steps(out, report)
+    if is_stuck:
+        _write_next_steps(out, report)
     for hint in report.get("hints", ()):
         write_wrapped(out, f"hint: {hint}")
     out.print(_conclusion(report))
@@ -136,7 +139,7 @@ def _write_next_steps(out: Printer, report: ProofReport) -> None:
     undecided = [claim for claim in list_open(report["properties"]) if claim["verdict"] == "undecided"]
     if report["setting"] == "any size" and (steps := [name for claim in undecided for name in claim["open"]]):
         out.print(f"  to work on one step: {write_command('prove', report['file'], [*flaws, '--step', steps[0]])}")
-    if not flaws:
+    if not flaws and not any("--suggest" in hint for hint in report.get("hints", ())):
         out.print(f"  to search for lemmas: {write_command('prove', report['file'], ['--suggest'])}")
     if not _is_only_unfinished(report):
         out.print(f"  to look for a bug in larger models: {write_check_command(report['file'], [*flaws, '--larger'])}")
