@@ -10,7 +10,7 @@ import pytest
 
 from pyspec.codecheck.adapter import prepare
 from pyspec.codecheck.searching.timescale import Probe
-from tests.codecheck.conftest import checked, error_of, line_of
+from tests.codecheck.conftest import checked, error_of, line_of, plain
 from tests.codecheck.gossip import Gossip, gossip
 
 
@@ -155,6 +155,26 @@ def test_requests_that_change_nothing_do_not_shorten_the_time_scale():
 
     cls = gossip({"start": start, "client": client, "view": lambda self, node: {"term": node.term}})
     assert Probe(prepare(cls)).timescale() == 3
+
+
+@pytest.mark.parametrize("delay", [1, 30])
+def test_runs_last_until_the_timer_of_a_call_fires(delay):
+    def start(self, me):
+        return SimpleNamespace(calls=0, repeats=0)
+
+    def client(self, node, random):
+        node.calls += 1
+        asyncio.get_running_loop().call_later(delay, lambda: setattr(node, "repeats", node.repeats + 1))
+
+    def check(self, nodes):
+        assert all(node.repeats == 0 and node.calls >= 0 for node in nodes.values()), "a call was repeated"
+
+    def view(self, node):
+        return {"done": node.calls + node.repeats}
+
+    cls = plain({"start": start, "client": client, "check": check, "view": view}, timescale=None)
+    assert max(Probe(prepare(cls)).timescales()) == pytest.approx(delay, rel=0.25)
+    assert checked(cls, runs=4).verdict == "failed"
 
 
 def test_a_slow_timer_that_only_sends_gets_a_time_scale_of_its_own():

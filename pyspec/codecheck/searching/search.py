@@ -34,6 +34,7 @@ from pyspec.codecheck.searching.habits import plan_played_runs
 from pyspec.codecheck.searching.reach import Reach
 from pyspec.codecheck.searching.shrinking import decided
 from pyspec.codecheck.searching.strength import Sightings, Sought, find_sightings, select_sought
+from pyspec.codecheck.searching.timescale import SHORTEST_RUN
 from pyspec.codecheck.unrun import LineWatch, add_lines, list_unrun
 
 #: A run is planned from the results of all runs but the last so many. The search is then the same with any number of
@@ -50,7 +51,8 @@ REPEATED = 50  # the first runs and one in so many are run twice, to detect nond
 CYCLE, EARLY_CYCLES = 8, 6
 #: By default a search has so many runs, and more if they are too short to reach so many steps.
 LEAST_RUNS, MOST_RUNS, LEAST_STEPS = 200, 1_000, 100_000
-LENGTHS = (8, 12, 20, 30)  # of a run with mixed faults, in time scales. The first cycle has only the shortest
+#: Of a run with mixed faults, in time scales. The first cycle has only the shortest.
+LENGTHS = (SHORTEST_RUN, 12, 20, 30)
 #: A long run is judged each time that it has grown so many times, and each run is first judged so many times later than
 #: the one before. An early failure is then reported early, and all of this costs about one run.
 GROWTH = 8

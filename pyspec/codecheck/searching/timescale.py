@@ -20,6 +20,7 @@ DEFAULT = 1.0  # for a program without timers
 SHORTEST, LONGEST = 1e-3, 3600.0
 MESSAGES = 40  # for each node: after so many deliveries, the fault-free part ends
 SLOWER = 3  # timers that only send get a time scale of their own if they wait so many times longer
+SHORTEST_RUN = 8  # time scales, for which the shortest runs of a search last
 STEPS = 5_000  # the limit of each part
 SECONDS = 0.9  # of CPU time, likewise; loading and starting the program come on top
 WARM_UP = 2  # time scales
@@ -73,7 +74,25 @@ class Probe:
         """
         scale = self.timescale()
         longer = max(median_high(self._waits(0, changing=changing) or [0.0]) for changing in (False, True))
+        if (first := self._wait_for_first_timer()) > SHORTEST_RUN * scale:
+            longer = max(longer, first)
         return (scale, _rounded(longer)) if longer > SLOWER * scale else (scale,)
+
+    def _wait_for_first_timer(self) -> float:
+        """The time from the first client call until a timer changes a view, while no message is held; or else 0.
+
+        If each call sets a timer for one second, these fire as densely as the calls came. Their gaps hide that second.
+        """
+        called = None
+        for step, signature in zip(self.run.steps, self.run.signatures):
+            if step.kind == "client" and called is None:
+                called = step.time
+            elif step.kind == "timer" and self._has_changed(step, signature):
+                return step.time - called if called is not None and step.time < self._isolated_at else 0.0
+        return 0.0
+
+    def _has_changed(self, step: Step, signature: Signature | None) -> bool:
+        return bool(signature and signature.changes) or step.index in self.run.watched
 
     def _without_faults(self) -> None:
         run, now = self.run, self.run.sim.now
@@ -131,8 +150,7 @@ class Probe:
         held = next((index for index, event in self.run.applied if event.action == "hold"), len(self.run.steps))
         calls = {step.index for step in self.run.steps if step.kind == "client"}
         for step, signature in zip(self.run.steps, self.run.signatures):
-            has_changed = bool(signature and signature.changes) or step.index in self.run.watched
-            acted = has_changed if changing else bool(signature and step.sent_to)
+            acted = self._has_changed(step, signature) if changing else bool(signature and step.sent_to)
             if acted and step.kind == "timer" and step.time >= since:
                 began = last[step.node]
                 # A node that had long been silent when the second part began was waiting for the probe's next call.
