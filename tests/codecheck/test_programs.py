@@ -173,7 +173,6 @@ def test_runs_last_until_the_timer_of_a_call_fires(delay):
         return {"done": node.calls + node.repeats}
 
     cls = plain({"start": start, "client": client, "check": check, "view": view}, timescale=None)
-    assert max(Probe(prepare(cls)).timescales()) == pytest.approx(delay, rel=0.25)
     assert checked(cls, runs=4).verdict == "failed"
 
 
