@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import textwrap
 from collections.abc import Callable, Container, Iterator
@@ -55,7 +56,7 @@ def _list_rows(trace: TraceData) -> Iterator[StepRow]:
     hidden = trace.hidden | controls  # the lines of the steps show where each process is
     instead = origin.replace_states(trace) if origin else None
     forgeries = _list_forgeries(trace)
-    for first, number in group_repeats(trace):
+    for first, number in group_repeats(trace, MOST_REPEATS):
         step = trace.steps[number]
         times = f", {number - first + 1:,} times (from step {first})" if number > first else ""
         title = [label(trace, step, before) + times]
@@ -114,8 +115,8 @@ def _describe_flaws(spec: core.Spec, flaws: tuple[str, ...]) -> Iterator[str]:
                 yield from (f"      {line}" for line in difference)
 
 
-def group_repeats(trace: TraceData) -> Iterator[tuple[int, int]]:
-    """The first and last number of each run of ticks or long repetition, and of each other step.
+def group_repeats(trace: TraceData, most: float = math.inf) -> Iterator[tuple[int, int]]:
+    """The first and last number of each run of ticks or of over `most` equal steps, and of each other step.
 
     No group spans the start of the loop, or has the step at which evaluation fails.
     """
@@ -126,20 +127,20 @@ def group_repeats(trace: TraceData) -> Iterator[tuple[int, int]]:
 
     for _, group in groupby(range(len(trace.steps)), identify):
         numbers = list(group)
-        if _can_fold(trace, trace.steps[numbers[0]], len(numbers)):
+        if _can_fold(trace, trace.steps[numbers[0]], len(numbers) > most):
             yield numbers[0], numbers[-1]
         else:
             yield from zip(numbers, numbers, strict=True)
 
 
-def _can_fold(trace: TraceData, step: Step, times: int) -> bool:
+def _can_fold(trace: TraceData, step: Step, is_long: bool) -> bool:
     """Steps with the same arguments still differ in the messages that they send or take, or in what a process reads."""
     if trace.instance is None or step.action is None:
         return False
     spec = trace.instance.spec
     if any(action.name == step.action and action.timing == "tick" for action in spec.actions):
         return True
-    return times > MOST_REPEATS and not (spec.messages or spec.processes or spec.origin)
+    return is_long and not (spec.messages or spec.processes or spec.origin)
 
 
 def show_in(spec: core.Spec, value: Value, of: ty.Type | None) -> str:
