@@ -27,7 +27,13 @@ run_today = partial(run_command, ROOT)
 
 @pytest.fixture(scope="module")
 def release(tmp_path_factory):
-    source = checkout(RELEASES[-1], tmp_path_factory.mktemp("release"), ["pyspec", "impl", "specs", "docs"])
+    parts = ["pyspec", "impl", "specs", "docs", "pyproject.toml"]
+    source = checkout(RELEASES[-1], tmp_path_factory.mktemp("release"), parts)
+    # Each release simulates Redis only with the version of fakeredis that it pins.
+    pin = re.search(r"fakeredis==[\d.]+", (source / "pyproject.toml").read_text(encoding="utf-8"))[0]
+    subprocess.run(
+        [sys.executable, "-m", "pip", "--quiet", "install", "--no-deps", "--target", source, pin], check=True
+    )
     assert run_command(source, "--version") != run_today("--version")
     return source
 
@@ -67,7 +73,7 @@ def test_a_schedule_replays_with_the_same_events(example, adapter, release, run_
 def test_a_search_of_a_copy_resumes_with_its_pinned_counts(name, run_release, tmp_path):
     command = f"check {name}.pspec --engine native --threads 1"
     run_release(f"{command} --max-states 100 --checkpoint saved", exit_code=3)
-    assert "as expected" in run_today(f"{command} --resume saved")
+    assert "as expected" in run_today(f"{command} --resume saved --verbose")
     assert not (tmp_path / "saved" / "earlier-1").exists()  # where a restart keeps the files
 
 
