@@ -182,6 +182,12 @@ def test_the_table_of_a_proof_has_no_claim_that_nobody_wrote(pyspec_command):
     assert "no run-time error  proved" in out
 
 
+def test_a_run_time_error_is_not_also_denied(pyspec_command):
+    out = pyspec_command("check spec.pspec --engine python", "protocol p\nvar x: 0..3 = 0\naction up: x += 1\n").out
+    assert "error E0601" in out
+    assert "no run-time error" not in out
+
+
 def test_refine_of_a_specification_names_the_commands_that_were_meant(pyspec_command):
     done = pyspec_command("refine paxos")
     assert done.code == 2

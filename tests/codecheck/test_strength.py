@@ -42,7 +42,9 @@ def test_an_exposed_flaw_is_found_when_it_is_planted(spec, members, faults, expo
 
 
 def test_a_pass_names_the_flaw_that_it_has_missed():
-    text = "\n".join(AdapterCheck("Orders", "mine.py", 0, checked(orders(MAPPED | PLANTED["takes_any"]))).lines())
+    lines = list(AdapterCheck("Orders", "mine.py", 0, checked(orders(MAPPED | PLANTED["takes_any"]))).lines())
+    text = "\n".join(lines)
+    assert "more runs may expose takes_any" in next(line for line in lines if "declared flaws" in line).brief[0]
     assert "these runs would have exposed 1 of 2 declared flaws; not takes_any" in text
     assert text.count("guard never seen false") == 1 and "when serial > latest or takes_any" in text
 

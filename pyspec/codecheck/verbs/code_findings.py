@@ -17,7 +17,7 @@ from pyspec.run.reports import diagnostics, exits
 from pyspec.run.reports.outcomes import Outcome
 from pyspec.run.reports.paths import shown
 from pyspec.run.reports.scope import write_scope
-from pyspec.run.reports.text import Line, Transcript, abridge, plain, wrap
+from pyspec.run.reports.text import Line, Transcript, abridge, name_within, plain, wrap
 
 MOST_EVENTS = 40
 
@@ -142,7 +142,8 @@ class AdapterCheck:
         result = self.findings
         if flaws := len(result.exposed_flaws) + len(result.possibly_exposed_flaws) + len(result.unexposed_flaws):
             line = f"  these runs would have exposed {len(result.exposed_flaws)} of {plural(flaws, 'declared flaw')}"
-            brief = line + ("; more runs may expose the others" if len(result.exposed_flaws) < flaws else "")
+            others = [*result.unexposed_flaws, *result.possibly_exposed_flaws]
+            brief = line + (f"; more runs may expose {name_within(others, 40)}" if others else "")
             if result.unexposed_flaws:
                 line += f"; not {', '.join(result.unexposed_flaws)}"
             if result.possibly_exposed_flaws:

@@ -416,7 +416,10 @@ def write_opening(out: Printer, report: Report) -> None:
     in_heading.append(plural(report["distinct"], "state"))
     kinds = {prop["name"]: prop["kind"] for prop in report["properties"]} if is_clean else None
     lines: list[Line] = []
-    write_scope(Transcript(lines.append), VerdictScope.from_json(report), ", ".join(in_heading), kinds=kinds)
+    scope = VerdictScope.from_json(report)
+    if report["error_trace"]:  # that the states before it had none is no news
+        scope = replace(scope, checked=tuple(one for one in scope.checked if one.claim != "evaluation"))
+    write_scope(Transcript(lines.append), scope, ", ".join(in_heading), kinds=kinds)
     if lines and _has_violation(report):
         lines = [abridge(lines[0], *_count_others(report)), *map(abridge, lines[1:])]
     for line in lines:
