@@ -1,24 +1,21 @@
 """`new --bare` gives the same protocol, which harmless edits do not fail and harmful ones do."""
 
 import json
-from dataclasses import replace
 from pathlib import Path
 from random import Random
 
 import pytest
 
-from pyspec.base.library import find, in_folders, library, list_systems
+from pyspec.base.library import find, library
 from pyspec.lang import load_spec
 from pyspec.lang.modules.link import read
 from pyspec.lang.queries.lints import lint
 from pyspec.lang.text.format import format_text
-from pyspec.model.instances.instance import instantiate
 from pyspec.refine.loading import protocols
+from tests.cli.copies import NAMES, OFFERED, list_unproved
 from tests.library import library_spec
 
 WHOLE = ["paxos", *protocols()]
-#: The files that the systems offer for copying: the main one, those to program from, and those that are implemented.
-OFFERED = sorted({name for one in list_systems() for name in (one.main, *one.for_code, *one.implementations)})
 STREAM = "fair action stream:\n        when doc.rev > 0\n        send Mutation(doc)"
 PEER_ABORTED = "exists p in RM: phase[p] == aborted"
 COUNT_IN_EPOCH = "len([t for t in history if t.epoch == current_epoch])"
@@ -30,7 +27,7 @@ def list_violated(done):
 
 
 @pytest.mark.library
-@pytest.mark.parametrize("name", [*library(), *in_folders().values()])
+@pytest.mark.parametrize("name", NAMES)
 def test_a_bare_copy_has_nothing_spare(pyspec_command, name):
     done = pyspec_command(f"new mine --from {name} --bare")
     assert done.code == 0
@@ -226,25 +223,6 @@ def test_only_the_model_of_the_protocol_forgets(pyspec_command):
 def test_strict_allows_a_model_to_do_without_a_sort(pyspec_command, size, option, code):
     text = f"{COUNTER}sort P\naction idle(p: P):\n    when x == 4\n    x = 0\nmodel ci: P = {size}\n"
     assert pyspec_command(f"check spec.pspec --strict {option}", text).code == code
-
-
-def list_unproved(copy, proof):
-    """The guarantees of safety that a proof file does not cite."""
-    own = (prop for prop in copy.properties if prop.span.file == copy.files[0] and not prop.is_helper)
-    return {prop.name for prop in own if prop.kind in ("invariant", "step")} - {prop.name for prop in proof.properties}
-
-
-@pytest.mark.library
-@pytest.mark.parametrize("name", OFFERED)
-def test_the_proof_of_a_system_lacks_no_guarantee_and_allows_its_default_constants(pyspec_command, name):
-    pyspec_command(f"new mine --from {name} --full")
-    copy = load_spec("mine.pspec")
-    proof = load_spec("mine_proof.pspec") if Path("mine_proof.pspec").exists() else copy
-    assert any(prop.kind == "lemma" for prop in proof.properties)
-    assert not list_unproved(copy, proof)
-    (model,) = (model for model in copy.models if model.name == "ci")
-    settings = tuple(setting for setting in model.settings if setting.kind in ("size", "const"))
-    instantiate(proof, replace(model, settings=settings))  # raises if an `assume` is false
 
 
 @pytest.mark.solver

@@ -5,10 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from pyspec.base.library import find, in_folders, library
+from pyspec.base.library import find, library
 from pyspec.base.source import Source
 from pyspec.lang import load_spec, load_text
+from pyspec.model.instances.instance import instantiate
 from pyspec.run.verbs.copying import remove_counts
+from tests.cli.copies import NAMES, OFFERED, list_unproved
 from tests.library import library_spec
 
 COUNTER = """protocol p
@@ -21,15 +23,27 @@ invariant small: n < 6
 """
 
 
+def require_whole_proof(copy):
+    """The proof of a copy lacks no guarantee, and allows the default constants."""
+    proof = load_spec("mine_proof.pspec") if Path("mine_proof.pspec").exists() else copy
+    assert any(prop.kind == "lemma" for prop in proof.properties)
+    assert not list_unproved(copy, proof)
+    (model,) = (model for model in copy.models if model.name == "ci")
+    settings = tuple(setting for setting in model.settings if setting.kind in ("size", "const"))
+    instantiate(proof, replace(model, settings=settings))  # raises if an `assume` is false
+
+
 @pytest.mark.library
-@pytest.mark.parametrize("name", [*library(), *in_folders().values()])
-def test_a_copy_differs_only_in_its_counts(pyspec_command, name):
+@pytest.mark.parametrize("name", NAMES)
+def test_a_copy_differs_only_in_its_counts_and_a_system_has_its_proof(pyspec_command, name):
     assert pyspec_command(f"new mine --from {name} --full").code == 0
     copy, original = load_spec("mine.pspec"), library_spec(Path(find(name)) if "/" in name else library()[name])
     assert all(Path(file).resolve().is_relative_to(Path.cwd()) for file in copy.files)
     assert (copy.name, copy.actions, copy.properties) == ("mine", original.actions, original.properties)
     for model, before in zip(copy.models, original.models, strict=True):
         assert model == replace(before, expects=tuple(e for e in before.expects if e.kind == "violated"))
+    if name in OFFERED:
+        require_whole_proof(copy)
 
 
 @pytest.mark.parametrize(
