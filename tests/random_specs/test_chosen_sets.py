@@ -36,6 +36,10 @@ def list_votes(machine, state):
     return [after for args in machine.arguments(vote, state) for after in machine.runs(vote, state, args)]
 
 
+def drop_arguments(steps):
+    return {(step[0], step[-1]) for step in steps}
+
+
 def list_every_subset(monkeypatch):
     monkeypatch.setattr(ChoiceNarrower, "narrow", lambda self, declaration: declaration)
 
@@ -50,21 +54,13 @@ def test_the_steps_are_those_of_listing_every_subset(seed, monkeypatch):
     text = write_spec(seed)
     instance = instantiate(load_text(text))
     narrowed = list_steps(instance)
-    list_every_subset(monkeypatch)
-    assert narrowed == list_steps(instance), text
-
-
-@run_each("chosen_sets")
-def test_a_set_that_is_not_read_has_one_candidate_with_the_same_outcomes(seed, monkeypatch):
-    def list_outcomes():
-        return {(step[0], step[-1]) for step in list_steps(instance)}
-
+    # Now a set that is not read has one candidate however few its elements, so only the outcomes stay the same.
     monkeypatch.setattr(domains, "MAX_SUBSETS_OF", 0)
-    text = write_spec(seed)
-    instance = instantiate(load_text(text))
-    narrowed = list_outcomes()
+    merged = list_steps(instance)
     list_every_subset(monkeypatch)
-    assert narrowed == list_outcomes(), text
+    listed = list_steps(instance)
+    assert narrowed == listed, text
+    assert drop_arguments(merged) == drop_arguments(listed), text
 
 
 @pytest.mark.parametrize("seed", range(30))
