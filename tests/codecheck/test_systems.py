@@ -37,6 +37,8 @@ GUARANTEES = {
     "xdcr_cluster": "only_winners_replace",
     "zab_server": "agreement",
 }
+#: The guarantees that a constant of the adapter turns off, which a pass must not claim.
+TURNED_OFF = {"redlock_node": {"mutual_exclusion"}}
 #: Those with a class in test_guarantees.py.
 ASSERTED = sorted(GUARANTEES.keys() - {"operation_set", "paxos_node"})
 #: These need a crash or an election at the right moment, and must still be found early.
@@ -69,7 +71,9 @@ def load_example(tmp_path, monkeypatch):
 def test_an_example_passes(load_example, program, runs):
     result = checked(load_example(program), runs)
     assert result.verdict == "passed", result.counterexample
-    assert GUARANTEES[program] in {claim.claim for claim in result.scope.checked}
+    claimed = {claim.claim for claim in result.scope.checked}
+    assert GUARANTEES[program] in claimed
+    assert TURNED_OFF.get(program, set()) <= {claim.claim for claim in result.scope.skipped} - claimed
 
 
 @pytest.mark.parametrize("runs", [1, pytest.param(100, marks=pytest.mark.slow)])
@@ -87,11 +91,6 @@ def test_the_guarantee_of_its_page_can_fail(load_example, program):
     bug = BREAKS_GUARANTEE.get(program, KNOWN_FAILURES[program])
     found = checked(load_example(program, bug, by_assertion=True), 300).counterexample
     assert found.kind == "assertion"
-
-
-def test_a_guarantee_that_a_constant_turns_off_is_not_checked(load_example):
-    scope = checked(load_example("redlock_node"), 1).scope
-    assert "mutual_exclusion" in {claim.claim for claim in scope.skipped} - {claim.claim for claim in scope.checked}
 
 
 @pytest.mark.mutants
