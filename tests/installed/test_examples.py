@@ -21,11 +21,11 @@ EXAMPLES = {
     "primary_backup": Example("test_replica.py"),
     "processes": Example("test_processes.py", "node --check replica.js"),
     "services": Example("test_leader.py::TestFencedLeader"),
-    "systems": Example("test_paxos_node.py"),  # tests/codecheck/test_systems.py runs the others
     "tikv_raft": Example("test_tikv_raft.py::TestSafety", "cargo build"),
 }
-#: test_go.py and test_rust.py in tests/codecheck/processes build and run the wheel's copies of these.
-RUN_ELSEWHERE = {"election", "election_rust"}
+#: tests/codecheck runs the wheel's copies of these, in processes/test_go.py, processes/test_rust.py and
+#: test_systems.py. docs/tutorial-library.md runs one of the systems through the command.
+RUN_ELSEWHERE = {"election", "election_rust", "systems"}
 
 
 def test_every_example_is_listed() -> None:
