@@ -141,6 +141,8 @@ class HttpxClient(Http):
 
 @pair
 class FlaskWithSqlite(Desk):
+    view = None  # the tickets are in the database
+
     def serve(self, node):
         app = flask.Flask(__name__)
         with closing(sqlite3.connect(node.path)) as db:
@@ -181,6 +183,8 @@ class Wsgi(Desk):
 
 @pair
 class Files(Desk):
+    view = None  # it issues no ticket
+
     def serve(self, node):
         node.path.with_name("index.html").write_text("null")
         handler = functools.partial(SimpleHTTPRequestHandler, directory=node.path.parent)
