@@ -29,7 +29,7 @@ class Cluster:
         reply = node.request(request)
         if request == "read":
             with suppress(TimeoutError):  # the library drops a read that it cannot confirm
-                index = await asyncio.wait_for(reply, 5)
+                index = await asyncio.wait_for(reply, 1)
                 assert index >= committed, "a read misses an entry that was committed before it began"
 
 
