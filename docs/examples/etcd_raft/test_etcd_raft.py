@@ -1,8 +1,5 @@
 """etcd's Raft library against the library's `raft`. Build the node first: go build -o node ."""
 
-import asyncio
-from contextlib import suppress
-
 import pyspec
 from pyspec.codecheck.processes import Command
 
@@ -29,6 +26,8 @@ class TestEtcdRaft:
         committed = self.committed
         reply = node.request(request)
         if request == "read":
-            with suppress(TimeoutError):  # the library drops a read that it cannot confirm
-                index = await asyncio.wait_for(reply, 1)
-                assert index >= committed, "a read misses an entry that was committed before it began"
+            # The call does not wait, since the library drops a read that it cannot confirm.
+            reply.add_done_callback(lambda read: self.check_read(read.result(), committed))
+
+    def check_read(self, index, committed):
+        assert index >= committed, "a read misses an entry that was committed before it began"
