@@ -2,11 +2,12 @@
 
 import asyncio
 import importlib
+import re
 import sqlite3
 import subprocess
 import sys
 import threading
-from contextlib import closing
+from contextlib import closing, suppress
 from unittest import mock
 
 import pytest
@@ -79,6 +80,19 @@ def test_an_assertion_that_only_a_late_run_reaches_has_run():
             assert nodes
 
     assert not checked(plain({"finish": finish}), 24).never_ran
+
+
+def test_the_timeout_that_the_doubt_about_a_call_offers_settles_it():
+    def check_with(timeout):
+        async def client(self, me, random):
+            with suppress(TimeoutError):
+                await asyncio.wait_for(asyncio.sleep(random.choice([0, 1e6])), timeout)
+
+        return checked(plain({"client": client}, faults=["crash", "pause"]), 12)
+
+    (doubt,) = check_with(1000).warnings  # no run lasts that long
+    offered = re.search(r"a timeout of ([\d.]+) s", doubt.hint)
+    assert check_with(float(offered[1])).verdict == "passed"
 
 
 @pytest.mark.parametrize(("seconds", "codes"), [(1, []), (1e6, ["U0889"])])

@@ -13,6 +13,7 @@ from pyspec.base.user_modules import is_user_code
 from pyspec.base.words import plural
 from pyspec.codecheck.adapter import Adapter
 from pyspec.codecheck.recording.execution import LATE, STUCK, Run
+from pyspec.codecheck.recording.open_calls import LEAST_WAIT
 from pyspec.codecheck.recording.record import Failure, RunRecord
 from pyspec.codecheck.recording.tracing import SourceLine
 from pyspec.codecheck.recording.unhandled import ACCIDENT, LOGGED
@@ -193,7 +194,8 @@ def _list_troubled_runs(adapter: Adapter, totals: Totals, *, has_failed: bool) -
     if waits.is_suspicious and waits.schedule is not None:
         calls = plural(waits.unreturned, "call")
         message = f"{calls} never returned; one waited {waits.longest_wait:.3g} s without a fault"
-        hint = "if it may wait for ever, as a long poll does, give the wait a timeout in `client`"
+        timeout = (LEAST_WAIT - 1) * waits.schedule.timescale  # a longer one may outlast the runs
+        hint = f"if it may wait for ever, as a long poll does, give the wait a timeout of {timeout:g} s in `client`"
         yield doubt("U0889", message, waits.place or adapter.place_of("client"), hint), waits.schedule
 
 
